@@ -37,11 +37,14 @@ pub(crate) struct Base {
     /// Id of this node.
     pub(crate) id: NodeId,
     pub(crate) net: Net,
+    /// Runs the processes of agents.
     pub(crate) host: Host,
     pub(crate) consensus: ConsensusHandle,
+    /// Queue for requests to the event loop that expect an answer.
     pub(crate) requests: RequestQueue,
     /// Input queue of the event loop; closes when the node stops.
     pub(crate) inputs: mpsc::Sender<Input>,
+    /// Byte streams to and from other members.
     pub(crate) tunnels: Tunnels,
     /// Owner of the long-lived tasks.
     pub(crate) supervisor: Supervisor,
@@ -57,7 +60,8 @@ impl Base {
         mut create: impl FnMut(Self) -> F + Send + 'static,
     ) {
         let base = self.clone();
-        self.supervisor.spawn(self.supervisor.supervise(name, move || create(base.clone())));
+        let task = self.supervisor.supervise(name, move || create(base.clone()));
+        self.supervisor.spawn(task);
     }
 
     /// Spawns a task like [`Self::supervise`], and gives each of its runs a clone of `state`.
@@ -73,7 +77,8 @@ impl Base {
         self.supervise(name, move |base| create(base, state.clone()));
     }
 
-    /// Returns a stewardship for work whose state is `part` of the cluster state.
+    /// Returns a stewardship, which tells whether this node is the member that has to do a piece of
+    /// work. The state of that work is `part` of the cluster state.
     pub(crate) fn stewardship(&self, part: StatePart) -> Stewardship {
         Stewardship::new(self.id, part, self.consensus.clone(), self.inputs.clone())
     }

@@ -1,7 +1,9 @@
 //! Content that members share: served to other members, and fetched from several at once.
 //!
-//! `covey_blobs` stores the objects. A member that holds a tree announces itself in the routing
-//! table of the members, so that any node finds the tree by its id.
+//! A *tree* is a folder, such as the files of a program or a snapshot, that `covey_blobs` stores as
+//! *objects* addressed by their hashes. A member that has a tree is its *holder*. It announces
+//! itself in the routing table of the members, so that any node finds the tree by its id. A tree
+//! that a node *keeps* is safe from eviction; all other content is only cached.
 
 mod copies;
 mod download;
@@ -72,10 +74,12 @@ pub(crate) enum ContentFetchError {
 /// Serves the content to other members, and starts the upkeep of the store.
 pub(crate) fn start(base: &Base, content: &Content) {
     let server = content.clone();
-    let (requests, consensus) = (base.requests.clone(), base.consensus.clone());
+    let requests = base.requests.clone();
+    let consensus = base.consensus.clone();
     base.tunnels.register(move |from, request, tunnel| {
         server.clone().serve(requests.clone(), consensus.clone(), from, request, tunnel)
     });
+
     base.supervise_with("content announcements", content.clone(), |_, content| {
         content.announce_kept_trees()
     });
@@ -97,7 +101,11 @@ impl Content {
     /// announcements from before a restart.
     async fn announce_kept_trees(self) {
         match self.run(ContentStore::owners).await {
-            Ok(owners) => owners.into_values().flatten().for_each(|id| self.provide(id)),
+            Ok(owners) => {
+                for id in owners.into_values().flatten() {
+                    self.provide(id);
+                }
+            }
             Err(error) => tracing::warn!(%error, "the content store cannot be read"),
         }
     }
@@ -146,14 +154,20 @@ impl Content {
         holders: &[NodeId],
         folder: PathBuf,
     ) -> Result<(), ContentFetchError> {
+        // The fetched objects must not be evicted before their files are written.
         let _guard = self.store.guard();
         let restore = move |store: &ContentStore| store.restore(id, &folder);
+
         self.fetch(id, holders).await?;
-        match self.run(restore.clone()).await {
-            Err(ContentError::Missing(_)) => self.fetch(id, holders).await?,
-            result => return Ok(result?),
+        let mut result = self.run(restore.clone()).await;
+
+        if matches!(result, Err(ContentError::Missing(_))) {
+            tracing::warn!(%id, "stored content is damaged; fetching it again");
+            self.fetch(id, holders).await?;
+            result = self.run(restore).await;
         }
-        Ok(self.run(restore).await?)
+
+        Ok(result?)
     }
 
     /// Asks the member `to` to fetch a tree from this node, and returns once that member has the
@@ -171,19 +185,22 @@ impl Content {
         if node == self.net.node() {
             return self.find_locally(ids).await;
         }
-        let query = async {
-            let mut tunnel = tunnel::open(&self.net, node, &ContentRequest::Find { ids }).await?;
-            tunnel::read(&mut tunnel).await
+
+        let request = ContentRequest::Find { ids };
+        let Ok(mut tunnel) = tunnel::open(&self.net, node, &request).await else {
+            return Vec::new();
         };
-        query.await.unwrap_or_default()
+        tunnel::read(&mut tunnel).await.unwrap_or_default()
     }
 
+    /// Returns the trees among `ids` that this node has completely.
     async fn find_locally(&self, mut ids: Vec<ContentId>) -> Vec<ContentId> {
-        let find = move |store: &ContentStore| {
+        self.run(move |store| {
             ids.retain(|id| store.missing(*id).is_ok_and(|missing| missing.is_empty()));
             Ok(ids)
-        };
-        self.run(find).await.unwrap_or_default()
+        })
+        .await
+        .unwrap_or_default()
     }
 
     /// Returns the trees among `ids` that this node has completely, and that `member` may read.
@@ -201,6 +218,7 @@ impl Content {
                 readable_ids.push(id);
             }
         }
+
         readable_ids
     }
 
@@ -216,6 +234,7 @@ impl Content {
         let result = match request {
             ContentRequest::Objects => self.send_objects(&requests, from, &mut tunnel).await,
             ContentRequest::Fetch { id } => {
+                // Only a member that runs a job for this node may make it store files.
                 let failure = if runs_job_of(&consensus, from, self.net.node()).await {
                     self.fetch(id, &[from]).await.err().map(|error| error.to_string())
                 } else {
@@ -224,9 +243,11 @@ impl Content {
                 tunnel::write(&mut tunnel, &failure).await
             }
             ContentRequest::Find { ids } => {
-                tunnel::write(&mut tunnel, &self.find_for(&requests, from, ids).await).await
+                let found = self.find_for(&requests, from, ids).await;
+                tunnel::write(&mut tunnel, &found).await
             }
         };
+
         if let Err(error) = result {
             tracing::trace!(peer = ?from, %error, "tunnel for content ended");
         }
@@ -244,26 +265,43 @@ impl Content {
         tunnel: &mut Tunnel,
     ) -> io::Result<()> {
         loop {
-            for ids in tunnel::read::<Vec<ObjectId>>(tunnel).await?.chunks(READ_AHEAD) {
-                let ids = ids.to_vec();
-                let objects =
-                    self.run(move |store| ids.iter().map(|id| store.object(id)).collect());
-                let objects: Vec<Option<Vec<u8>>> = objects.await.map_err(io::Error::other)?;
-                let mut response = Vec::new();
-                for mut bytes in objects.into_iter().map(Option::unwrap_or_default) {
-                    if !may_read(requests, from, &bytes).await {
-                        bytes.clear();
-                    }
-                    response.extend(
-                        u32::try_from(bytes.len()).map_err(io::Error::other)?.to_be_bytes(),
-                    );
-                    response.append(&mut bytes);
-                }
+            let requested: Vec<ObjectId> = tunnel::read(tunnel).await?;
+
+            for ids in requested.chunks(READ_AHEAD) {
+                let response = self.encode_objects(requests, from, ids.to_vec()).await?;
                 tunnel.write_all(&response).await?;
                 *self.last_sent.lock() = Some(Instant::now());
             }
             tunnel.flush().await?;
         }
+    }
+
+    /// Reads objects from the store, and encodes them as the response to `member`.
+    async fn encode_objects(
+        &self,
+        requests: &RequestQueue,
+        member: NodeId,
+        ids: Vec<ObjectId>,
+    ) -> io::Result<Vec<u8>> {
+        let objects: Vec<Option<Vec<u8>>> = self
+            .run(move |store| ids.iter().map(|id| store.object(id)).collect())
+            .await
+            .map_err(io::Error::other)?;
+
+        let mut response = Vec::new();
+        for object in objects {
+            // Both a missing and a forbidden object are sent with the length 0.
+            let mut bytes = object.unwrap_or_default();
+            if !may_read(requests, member, &bytes).await {
+                bytes.clear();
+            }
+
+            let length = u32::try_from(bytes.len()).map_err(io::Error::other)?;
+            response.extend(length.to_be_bytes());
+            response.append(&mut bytes);
+        }
+
+        Ok(response)
     }
 }
 
@@ -277,9 +315,12 @@ async fn may_read(requests: &RequestQueue, member: NodeId, object: &[u8]) -> boo
 async fn runs_job_of(consensus: &ConsensusHandle, member: NodeId, submitter: NodeId) -> bool {
     let Some(group) = consensus.group() else { return false };
     let runs_job = |state: &ClusterState| state.tasks().runs_job_of(member, submitter);
-    // The local state may lack the assignment of a short job.
-    group.read_tasks(runs_job)
-        || matches!(group.read_linearizable(PROPOSE_TIMEOUT, runs_job).await, Ok((true, _)))
+    if group.read_tasks(runs_job) {
+        return true;
+    }
+
+    // A short job may end before this node has learned of its assignment, so read the latest state.
+    matches!(group.read_linearizable(PROPOSE_TIMEOUT, runs_job).await, Ok((true, _)))
 }
 
 /// Runs `work` on a store, on a thread that may block.

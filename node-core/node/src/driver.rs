@@ -1,4 +1,4 @@
-//! The event loop of the node: feeds inputs to a [`covey_node_logic::Node`] and executes its effects.
+//! Event loop of the node: feeds inputs to a [`covey_node_logic::Node`] and executes its effects.
 //!
 //! One task owns the node. Inputs arrive through bounded queues and are handled one at a time;
 //! after each, the loop executes the node's effects in order. A supervising task stops the agents

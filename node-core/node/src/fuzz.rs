@@ -1,4 +1,8 @@
-//! Requests of members and clients, and files of the user, under fuzzing.
+//! Fuzz targets for the input that this crate parses: requests of members and clients, and files of
+//! the user.
+//!
+//! Each target gets arbitrary bytes, and must not panic. Targets for text formats bring *seeds*,
+//! valid examples from which the fuzzer begins.
 
 use std::{ffi::OsString, fs, path::Path};
 
@@ -118,6 +122,7 @@ const fn query<Q: PeerQuery>() -> Parser {
     Parser::wire::<(Q, Q::Response)>(Q::NAME)
 }
 
+/// Checks that the next time of any schedule is in the future, even across a change of the clocks.
 fn check_cron(bytes: &[u8]) {
     let calendar = Calendar::new(&String::from_utf8_lossy(bytes), "Europe/Berlin");
     if let Ok(next) = calendar.and_then(|calendar| calendar.next(BEFORE_SUMMER_TIME)) {
@@ -136,7 +141,8 @@ fn check_map(bytes: &[u8]) {
 
 fn check_body(bytes: &[u8]) {
     consume(replace_model(bytes, "model"));
-    consume((ModelQuery::read(bytes), mcp::parse_response(&String::from_utf8_lossy(bytes))));
+    consume(ModelQuery::read(bytes));
+    consume(mcp::parse_response(&String::from_utf8_lossy(bytes)));
 }
 
 fn check_configuration(bytes: &[u8]) {

@@ -1,4 +1,8 @@
 //! API of a running node, for programs and for the control interface.
+//!
+//! The event loop owns the state of the node, so most methods of [`NodeHandle`] send it a request
+//! and wait for the reply. The submodules add the methods for one feature each. Those that change
+//! the cluster state, such as tasks and settings, make proposals to the Raft group instead.
 
 mod archive;
 mod call_limits;
@@ -25,6 +29,7 @@ use covey_node_logic::{
 use covey_types::{Name, NodeId};
 use tokio::{
     sync::{mpsc, watch},
+    task::spawn_blocking,
     time::timeout,
 };
 
@@ -54,14 +59,18 @@ pub use tasks::TaskClient;
 #[derive(Clone, Debug)]
 pub struct NodeHandle {
     pub(crate) id: NodeId,
+    /// Queue of the event loop.
     pub(crate) requests: mpsc::Sender<DriverRequest>,
     pub(crate) parts: NodeParts,
     pub(crate) views: watch::Sender<Arc<Views>>,
+    /// Number of the latest change in the name registry.
     pub(crate) names: watch::Receiver<u64>,
+    /// Addresses at which the node listens in the lobby, the network through which nodes join.
     pub(crate) lobby: watch::Receiver<Vec<String>>,
     pub(crate) settings: NodeSettings,
     pub(crate) messages: Messages,
     pub(crate) doctor_config: Arc<doctor::DoctorConfig>,
+    /// Cause of the stop; `None` while the node runs.
     pub(crate) stopped: watch::Receiver<Option<Arc<StopCause>>>,
 }
 
@@ -101,6 +110,7 @@ impl NodeHandle {
         if command == Command::LeaveCluster && self.view_now().await?.status.writable {
             self.transfer_vote().await;
         }
+
         self.messages.request_queue().command(actor, command).await
     }
 
@@ -115,9 +125,11 @@ impl NodeHandle {
     /// changes; the first value may be stale.
     pub fn views(&self) -> watch::Receiver<Arc<Views>> {
         let views = self.views.subscribe();
+
         // The request only wakes the event loop, so errors are ignored: with a full queue the loop
         // wakes anyway, and with a closed queue no update follows.
-        drop(self.requests.try_send(DriverRequest::Watched));
+        let _ = self.requests.try_send(DriverRequest::Watched);
+
         views
     }
 
@@ -145,25 +157,30 @@ impl NodeHandle {
     ///
     /// # Errors
     ///
-    /// [`AskError::Refused`] with [`NameError::TimedOut`](covey_node_logic::outbox::NameError) after
-    /// `limit`; see [`AskError`].
+    /// [`AskError::Refused`] with [`NameError::TimedOut`](covey_node_logic::outbox::NameError)
+    /// after `limit`; see [`AskError`].
     pub async fn wait_for(&self, name: Name, limit: Duration) -> Result<NameOwner, AskError> {
         let actor = self.id;
-        let command = NameCommand::WaitFor { name, timeout: limit };
-        let command = Command::Name(command);
-        let request = |reply| DriverRequest::Command { actor, command, reply };
-        let response = self.messages.request_queue().request(request);
-        match timeout(limit.saturating_add(COMMAND_TIMEOUT), response).await {
-            Ok(outcome) => match outcome?? {
-                CommandOutcome::Name(NameOutcome::Owner(owner)) => Ok(owner),
-                CommandOutcome::Done
-                | CommandOutcome::Invite { .. }
-                | CommandOutcome::Names(_)
-                | CommandOutcome::Name(_)
-                | CommandOutcome::Crdt(_)
-                | CommandOutcome::Reported(_) => Err(AskError::TimedOut),
-            },
-            Err(_) => Err(AskError::TimedOut),
+        let command = Command::Name(NameCommand::WaitFor { name, timeout: limit });
+        let response = self.messages.request_queue().request(|reply| DriverRequest::Command {
+            actor,
+            command,
+            reply,
+        });
+
+        // The node enforces `limit` itself. This timeout covers a node that does not reply at all.
+        let Ok(outcome) = timeout(limit.saturating_add(COMMAND_TIMEOUT), response).await else {
+            return Err(AskError::TimedOut);
+        };
+
+        match outcome?? {
+            CommandOutcome::Name(NameOutcome::Owner(owner)) => Ok(owner),
+            CommandOutcome::Done
+            | CommandOutcome::Invite { .. }
+            | CommandOutcome::Names(_)
+            | CommandOutcome::Name(_)
+            | CommandOutcome::Crdt(_)
+            | CommandOutcome::Reported(_) => Err(AskError::TimedOut),
         }
     }
 
@@ -207,9 +224,14 @@ impl NodeHandle {
     #[must_use]
     pub fn lookup(&self, name: &Name) -> Option<Route> {
         let route = self.parts.rpc.routes().get(name)?;
+
         // An exclusive agent of this node is reachable only during its lease.
         let is_local_exclusive = route.token.is_some() && route.node == self.id;
-        (!is_local_exclusive || self.parts.name_lease.is_valid()).then_some(route)
+        if is_local_exclusive && !self.parts.name_lease.is_valid() {
+            return None;
+        }
+
+        Some(route)
     }
 
     /// Dials `address` in the lobby and returns the id of the node there.
@@ -230,13 +252,18 @@ impl NodeHandle {
     pub async fn doctor(&self) -> Result<DoctorReport, AskError> {
         let evidence = self.parts.net.evidence().await;
         let views = self.view_now().await?;
+
         let ports = evidence.ports.clone();
         let peers: Vec<_> = evidence.peers.iter().filter_map(|peer| peer.address).collect();
-        let mut multicast_checks = evidence.multicast.iter().flatten();
-        let is_port_taken =
-            multicast_checks.any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
-        let collect = move || doctor::collect_evidence(&ports, &peers, is_port_taken);
-        let machine = tokio::task::spawn_blocking(collect).await.unwrap_or_default();
+        let multicast_checks = evidence.multicast.as_deref().unwrap_or_default();
+        let is_port_taken = multicast_checks
+            .iter()
+            .any(|check| check.receive_error == Some(MulticastFailure::PortTaken));
+        let machine =
+            spawn_blocking(move || doctor::collect_evidence(&ports, &peers, is_port_taken))
+                .await
+                .unwrap_or_default();
+
         let facts = doctor::DoctorFacts {
             evidence: &evidence,
             views: &views,
@@ -263,11 +290,14 @@ impl NodeHandle {
         self.detach("restart", DetachReason::Restart).await
     }
 
+    /// Leaves gracefully, and waits until the node has stopped.
     async fn detach(&self, reason: &str, kind: DetachReason) -> Arc<StopCause> {
         self.transfer_vote().await;
+
         let stop = DriverRequest::Detach { reason: reason.to_owned(), kind };
         // A closed queue means that the node is already stopping.
-        drop(self.requests.send(stop).await);
+        let _ = self.requests.send(stop).await;
+
         self.stopped().await
     }
 
@@ -283,7 +313,7 @@ impl NodeHandle {
     /// Returns once everything is closed and the data folder is free.
     pub async fn kill(&self) -> Arc<StopCause> {
         // A closed queue means that the node is already stopping.
-        drop(self.requests.send(DriverRequest::Kill).await);
+        let _ = self.requests.send(DriverRequest::Kill).await;
         self.stopped().await
     }
 
@@ -291,11 +321,14 @@ impl NodeHandle {
     pub fn stopped(&self) -> impl Future<Output = Arc<StopCause>> + Send + use<> {
         let mut stopped = self.stopped.clone();
         async move {
-            let cause = stopped.wait_for(Option::is_some).await;
-            let cause = cause.ok().and_then(|cause| cause.clone());
-            let runtime_shutdown =
-                || StopCause::Broken { message: "its runtime was shut down".to_owned() };
-            cause.unwrap_or_else(|| Arc::new(runtime_shutdown()))
+            if let Ok(published) = stopped.wait_for(Option::is_some).await
+                && let Some(cause) = &*published
+            {
+                return Arc::clone(cause);
+            }
+
+            // The task of the node was dropped before it could publish a cause.
+            Arc::new(StopCause::Broken { message: "its runtime was shut down".to_owned() })
         }
     }
 }

@@ -1,13 +1,16 @@
-//! Covey node: networks, storage, processes and interfaces around the pure logic of `covey_node_logic`.
+//! Covey node: networks, storage, processes and interfaces around the pure logic of
+//! `covey_node_logic`.
 //!
-//! [`start()`] opens the data folder, starts the networks ([`covey_net`]), the store
-//! ([`covey_database`]), the agent runtimes ([`covey_runner`]) and the features, and runs the event loop
-//! ([`driver`]) that feeds a [`covey_node_logic::Node`] and executes its effects. [`NodeHandle`] is the API
-//! of a running node; [`control`] exposes it as typed commands, which [`endpoints`] serves over HTTP.
+//! [`start()`] opens the data folder, and starts the networks ([`covey_net`]), the database
+//! ([`covey_database`]), the agent runtimes ([`covey_runner`]) and the features. It then runs the
+//! event loop ([`driver`]), which feeds a [`covey_node_logic::Node`] and executes its effects.
 //!
-//! The modules form layers, and each imports only earlier ones: [`base`], `call_limits`, [`rpc`], `blob_transfer`,
-//! [`settings`], [`former_cluster`], [`observe`], [`serve`], [`work`], [`decide`], [`driver`], [`handle`],
-//! `operations`, [`control`], [`endpoints`], `start`.
+//! [`NodeHandle`] is the API of a running node. [`control`] exposes it as typed commands, which
+//! [`endpoints`] serves over HTTP.
+//!
+//! The modules form layers, and each imports only earlier ones: [`base`], `call_limits`, [`rpc`],
+//! `blob_transfer`, [`settings`], [`former_cluster`], [`observe`], [`serve`], [`work`], [`decide`],
+//! [`driver`], [`handle`], `operations`, [`control`], [`endpoints`], `start`.
 
 pub mod base;
 mod blob_transfer;

@@ -27,8 +27,8 @@
 //!
 //! # Not here
 //!
-//! Ownership of names: the registry in `covey_node_logic`. Transport of frames: `net`. Mailboxes of
-//! agents: `host`.
+//! Ownership of names: `name_registry` in `covey_node_logic`. Transport of frames: `covey_net`.
+//! Mailboxes of agents: `covey_runner`.
 
 mod async_calls;
 mod call;

@@ -1,5 +1,5 @@
-//! Access to agents from outside: the gateway, HTTPS, language models, MCP, metrics, and wake on LAN.
-//! Also notifications to the devices of people.
+//! Access to agents from outside: the gateway, HTTPS, language models, MCP, metrics, and wake on
+//! LAN. This layer also sends notifications to people's devices.
 
 pub(crate) mod client_keys;
 pub(crate) mod gateway;

@@ -1,7 +1,8 @@
 //! Start of a node: the only file that knows all layers.
 //!
-//! [`start`] opens the data folder and the networks, builds the `Base`, starts each feature by one
-//! line, and hands the node to the event loop.
+//! [`start`] opens the data folder and the two networks: the lobby for joining nodes, and the
+//! fabric for members. It then builds the `Base`, which holds the handles that all features share,
+//! starts the features, and hands the node to the event loop.
 
 use std::sync::Arc;
 
@@ -73,16 +74,20 @@ struct Foundation {
 /// See [`StartError`].
 pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> {
     descriptors::raise();
+
+    // The data folder holds the identity of the node and the state of its last run.
     let lock = driver::open_folder(&options)?;
     join_key::apply(&mut options);
     let key = identity::load_or_create(&options.path(IDENTITY))?;
     let id = NodeId(key.verifying_key().to_bytes());
     let (store_events, from_store) = mpsc::channel(QUEUE_CAPACITY);
     let (store, stored) = Store::open(&options.path(DATABASE), id, store_events).await?;
+
     let guard_program = find_guard_program(&options)?;
     let (net, from_net, fabric) = covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
     let incarnation = store.next_incarnation(clock::wall()).await?;
 
+    // The components hold only a weak sender, so the queue closes with the last `NodeHandle`.
     let (request_sender, from_handles) = mpsc::channel(QUEUE_CAPACITY);
     let requests = RequestQueue::new(request_sender.downgrade());
     let routes = Arc::new(Routes::default());
@@ -93,16 +98,20 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
         identity: key.clone(),
     };
     let consensus = start_consensus(&options, id, transport)?;
+
     let settings = load_settings(&options, id)?;
     let guard = Guard::new(id, Rules::from(&*settings.values()), Arc::new(consensus.clone()));
     let content = open_content(&options, &settings, &net)?;
+
     let agent_api = Arc::new(AgentApi::new(guard.clone(), content.clone()));
     let (host, from_host) =
         Host::start(host_config(&options, id, &content, guard_program, Arc::clone(&agent_api)));
+
     let (route_sender, route_requests) = mpsc::channel(QUEUE_CAPACITY);
     let agents = HostedAgents { host: host.clone(), requests: requests.clone() };
     let rpc = Rpc::new(id, key.clone(), agents, net.clone(), routes, route_sender, guard);
 
+    // The state machine is restored from the database and from what the host finds on this machine.
     let (sampler, machine) = Sampler::new()?;
     let machine = Machine { battery: !options.is_local() && power::has_battery(), ..machine };
     let cpus = machine.cpus;
@@ -139,6 +148,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let parts = start_features(&options, foundation)?;
     fabric.start(Arc::new(FabricSink::new(&base, parts.rpc.clone())));
 
+    // Everything outside the node, including its agents, reaches it through this handle.
     let (stopped_sender, stopped_receiver) = watch::channel(None);
     let (lobby, lobby_addresses) = watch::channel(Vec::new());
     let handle = NodeHandle {
@@ -155,6 +165,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     };
     agent_api.open(&handle);
     discard_join_key_after_use(&base, &options, &handle);
+
     let inputs = DriverInputs {
         net: from_net,
         store: from_store,
@@ -169,6 +180,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
         lock,
         stopped_sender,
     );
+
     tracing::info!(node = ?id, ?incarnation, "node started");
     Ok(handle)
 }
@@ -176,6 +188,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
 /// Starts the features in the order of their dependencies.
 fn start_features(options: &StartOptions, foundation: Foundation) -> Result<NodeParts, StartError> {
     let Foundation { base, store, rpc, content, settings, sampler, cpus, names } = foundation;
+
     // The steps that can fail come first, so that a failed start leaves no task behind.
     let sealed_bids = open_sealed_bid_store(options)?;
     let path = options.path("jobs");
@@ -187,6 +200,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     blob_transfer::start(&base, &content);
     settings::start(&base, settings.clone(), rpc.guard().clone(), content.clone());
 
+    // Features that observe the cluster.
     change_events::start(&base);
     inspect::start(&base, &rpc);
     log_copies::start(&base, rpc.clone());
@@ -194,6 +208,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let availability = availability::start(&base, &rpc, options.path("uptime"), names.clone());
     let traces = traces::start(&base, &rpc, settings.clone());
 
+    // Features that serve people and their programs.
     let models = models::start(&base, rpc.clone(), settings.clone(), options.path("models.json"));
     let model_copies = model_copies::start(&base, &rpc, &options.data_dir);
     scrape::start(&base, &rpc, monitor.clone(), models.clone());
@@ -207,14 +222,15 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         settings.clone(),
         monitor.traffic().clone(),
     );
-    let [keys, devices] = ["https", "devices.json"].map(|name| options.path(name));
-    let https = https::start(&base, rpc.clone(), keys, devices);
+    let https =
+        https::start(&base, rpc.clone(), options.path("https"), options.path("devices.json"));
     if !options.is_local() {
         https.listen(&base, gateway.with_own_connections());
     }
     notifications::start(&base, &rpc, &settings, https.devices().clone());
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
+    // Features that distribute work and data.
     let messages = Messages::new(&base, rpc.clone(), traces);
     tasks::start(&base, messages.clone(), settings);
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
@@ -234,6 +250,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         power::start(&base, jobs.clone());
     }
 
+    // Features through which members reach decisions.
     market::start(&base, sealed_bids.clone());
     market::reservations::start(&base, gateway.clone());
     questions::start(&base);
@@ -276,12 +293,15 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
 /// Discards the configured join key once this node is in the cluster of the key.
 fn discard_join_key_after_use(base: &Base, options: &StartOptions, node: &NodeHandle) {
     let Some(key) = options.join_key.as_ref().map(|link| link.key) else { return };
+
     let data_dir = options.data_dir.clone();
     let mut views = node.views();
+
     base.tasks.spawn(async move {
         if views.wait_for(|views| views.status.cluster == key.cluster).await.is_err() {
             return;
         }
+
         let discard = tokio::task::spawn_blocking(move || join_key::discard(&data_dir, key));
         if let Ok(Err(error)) = discard.await {
             tracing::warn!(%error, "used join key could not be discarded");
@@ -332,8 +352,8 @@ fn doctor_config(options: &StartOptions) -> DoctorConfig {
 /// Loads the settings as of the node's last run.
 fn load_settings(options: &StartOptions, id: NodeId) -> Result<NodeSettings, StartError> {
     let path = options.path("settings");
-    let result = SettingsFile::open(path.clone());
-    let (file, stored) = result.map_err(|source| StartError::Folder { path, source })?;
+    let (file, stored) =
+        SettingsFile::open(path.clone()).map_err(|source| StartError::Folder { path, source })?;
     Ok(NodeSettings::new(id, options.cluster_defaults(), file, stored))
 }
 
@@ -351,14 +371,16 @@ fn open_content(
 ) -> Result<Content, StartError> {
     let path = options.path("content");
     let quota = u64::from(settings.values().content_mib) << 20;
-    let result = ContentStore::open(path.clone(), quota);
-    let store = result.map_err(|source| StartError::Folder { path, source })?;
+    let store = ContentStore::open(path.clone(), quota)
+        .map_err(|source| StartError::Folder { path, source })?;
     Ok(Content::new(store, net.clone()))
 }
 
 fn find_guard_program(options: &StartOptions) -> Result<GuardProgram, StartError> {
-    let configured_guard = options.guard.clone().map(GuardProgram::at);
-    configured_guard.map_or_else(|| GuardProgram::installed().map_err(StartError::Guard), Ok)
+    match &options.guard {
+        Some(path) => Ok(GuardProgram::at(path.clone())),
+        None => GuardProgram::installed().map_err(StartError::Guard),
+    }
 }
 
 fn net_config(options: &StartOptions, key: [u8; 32], stored: &StoredState) -> NetConfig {

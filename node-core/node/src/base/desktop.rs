@@ -22,8 +22,14 @@ const OPENER: &[&str] = if cfg!(target_os = "macos") {
 /// Returns `true` if a display is configured; systems other than Linux always have one.
 #[must_use]
 pub fn has_display() -> bool {
-    let is_set = |name: &str| env::var_os(name).is_some_and(|value| !value.is_empty());
-    !cfg!(target_os = "linux") || is_set("DISPLAY") || is_set("WAYLAND_DISPLAY")
+    if !cfg!(target_os = "linux") {
+        return true;
+    }
+
+    ["DISPLAY", "WAYLAND_DISPLAY"]
+        .into_iter()
+        .filter_map(env::var_os)
+        .any(|value| !value.is_empty())
 }
 
 /// Opens an address in the default browser.
@@ -36,14 +42,17 @@ pub fn open(url: &str) -> io::Result<()> {
         return Err(io::Error::new(io::ErrorKind::Unsupported, "there is no display"));
     }
     let Some((program, arguments)) = OPENER.split_first() else { return Ok(()) };
-    let mut command = Command::new(program);
-    // Messages of the browser would end up in the terminal of the caller.
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    let mut child = command
+
+    // Messages of the browser must not end up in the terminal of the caller.
+    let mut child = Command::new(program)
         .args(arguments)
         .arg(url)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
         .spawn()
         .map_err(|error| io::Error::new(error.kind(), format!("{program}: {error}")))?;
+
     // Reap the child on a detached thread, so that no zombie process remains.
     drop(thread::spawn(move || child.wait()));
     Ok(())

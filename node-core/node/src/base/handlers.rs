@@ -14,13 +14,21 @@ use parking_lot::RwLock;
 use serde::Serialize;
 
 /// Table of handlers of the type `H`.
-pub(crate) struct Handlers<H: ?Sized>(RwLock<BTreeMap<&'static str, (Role, Arc<H>)>>);
+pub(crate) struct Handlers<H: ?Sized> {
+    by_name: RwLock<BTreeMap<&'static str, Registration<H>>>,
+}
+
+/// A handler, and the least role that the sender of a request needs.
+struct Registration<H: ?Sized> {
+    role: Role,
+    handler: Arc<H>,
+}
 
 impl<H: ?Sized> Handlers<H> {
     /// Adds the handler for requests named `name`, whose senders need at least `role`. Panics if
     /// the name already has a handler.
     pub(crate) fn insert(&self, name: &'static str, role: Role, handler: Arc<H>) {
-        let previous = self.0.write().insert(name, (role, handler));
+        let previous = self.by_name.write().insert(name, Registration { role, handler });
         assert!(previous.is_none(), "two requests have the name {name}");
     }
 
@@ -32,9 +40,14 @@ impl<H: ?Sized> Handlers<H> {
         sender_role: Role,
     ) -> Option<(Arc<H>, &'a [u8])> {
         let (name, fields) = wire::take::<&str>(request).ok()?;
-        let handlers = self.0.read();
-        let (required_role, handler) = handlers.get(name)?;
-        (sender_role >= *required_role).then(|| (Arc::clone(handler), fields))
+
+        let handlers = self.by_name.read();
+        let registration = handlers.get(name)?;
+        if sender_role < registration.role {
+            return None;
+        }
+
+        Some((Arc::clone(&registration.handler), fields))
     }
 }
 
@@ -45,13 +58,13 @@ pub(crate) fn encode(name: &str, fields: &impl Serialize) -> Result<Vec<u8>, For
 
 impl<H: ?Sized> Default for Handlers<H> {
     fn default() -> Self {
-        Self(RwLock::default())
+        Self { by_name: RwLock::default() }
     }
 }
 
 impl<H: ?Sized> fmt::Debug for Handlers<H> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_set().entries(self.0.read().keys()).finish()
+        f.debug_set().entries(self.by_name.read().keys()).finish()
     }
 }
 

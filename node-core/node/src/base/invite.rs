@@ -1,6 +1,9 @@
-//! Invite links.
+//! Invite links, with which a new computer joins a cluster.
+//!
+//! A member creates the link, and a person carries it to the new computer. That computer connects
+//! to the member's *lobby*, the network endpoint for nodes that are not members yet.
 
-use std::{fmt, iter, str::FromStr};
+use std::{fmt, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use covey_node_logic::records::InviteKey;
@@ -49,9 +52,13 @@ impl fmt::Display for InviteLink {
         let InviteKey { cluster, secret } = self.key;
         let key = URL_SAFE_NO_PAD.encode([cluster.0.as_slice(), secret.as_slice()].concat());
         write!(f, "{}{key}", Self::PREFIX)?;
-        let separators = iter::once('?').chain(iter::repeat('&'));
-        let mut addresses = self.addresses.iter().take(Self::MAX_ADDRESSES).zip(separators);
-        addresses.try_for_each(|(address, separator)| write!(f, "{separator}at={address}"))
+
+        for (index, address) in self.addresses.iter().take(Self::MAX_ADDRESSES).enumerate() {
+            let separator = if index == 0 { '?' } else { '&' };
+            write!(f, "{separator}at={address}")?;
+        }
+
+        Ok(())
     }
 }
 
@@ -61,21 +68,24 @@ impl FromStr for InviteLink {
     fn from_str(text: &str) -> Result<Self, LinkError> {
         let rest = text.trim().strip_prefix(Self::PREFIX).ok_or(LinkError::Scheme)?;
         let (key, query) = rest.split_once('?').ok_or(LinkError::NoAddress)?;
+
         let key = URL_SAFE_NO_PAD.decode(key).map_err(|_| LinkError::Key)?;
         let (cluster, secret) = key.split_first_chunk().ok_or(LinkError::Key)?;
         let secret: [u8; 16] = secret.try_into().map_err(|_| LinkError::Key)?;
+
         let mut addresses = Vec::new();
         for part in query.split('&') {
             match part.split_once('=') {
                 Some(("at", address)) if addresses.len() < Self::MAX_ADDRESSES => {
                     addresses.push(validate_address(address)?);
                 }
-                Some(_) | None => return Err(LinkError::UnknownPart),
+                _ => return Err(LinkError::UnknownPart),
             }
         }
         if addresses.is_empty() {
             return Err(LinkError::NoAddress);
         }
+
         Ok(Self { key: InviteKey { cluster: ClusterId(*cluster), secret }, addresses })
     }
 }
@@ -91,10 +101,13 @@ pub(crate) fn to_short_address(address: &str) -> String {
 
 /// Validates an address. IP addresses and DNS names need no escaping in a link.
 fn validate_address(address: &str) -> Result<String, LinkError> {
-    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "/.:-_[]".contains(c);
-    (!address.is_empty() && address.len() <= 200 && address.chars().all(is_allowed))
-        .then(|| address.to_owned())
-        .ok_or(LinkError::Address)
+    let has_valid_chars =
+        address.chars().all(|c| c.is_ascii_alphanumeric() || "/.:-_[]".contains(c));
+    if address.is_empty() || address.len() > 200 || !has_valid_chars {
+        return Err(LinkError::Address);
+    }
+
+    Ok(address.to_owned())
 }
 
 #[cfg(test)]

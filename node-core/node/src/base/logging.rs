@@ -1,4 +1,8 @@
 //! Log output and log levels of the process.
+//!
+//! The log goes to standard error. Its level comes from the setting `log.level`, which can change
+//! while the node runs, or else from `COVEY_LOG`. Repeated warnings are folded (`repeats`), and the
+//! latest lines are kept in memory for readers on other nodes (`recent`).
 
 mod recent;
 mod repeats;
@@ -26,6 +30,7 @@ static LOG: OnceLock<AdjustableLog> = OnceLock::new();
 #[derive(Debug)]
 struct AdjustableLog {
     filter: reload::Handle<EnvFilter, Registry>,
+    /// Level that was last set; `None` while the default applies.
     level: Mutex<Option<Level>>,
 }
 
@@ -36,9 +41,10 @@ pub fn to_stderr() {
         .with_writer(FoldingLogWriter::default())
         .with_ansi(io::IsTerminal::is_terminal(&io::stderr()));
     let subscriber = tracing_subscriber::registry().with(filter).with(output_layer);
+
     if tracing::subscriber::set_global_default(subscriber).is_ok() {
         // `LOG` is set only once, like the global subscriber.
-        drop(LOG.set(AdjustableLog { filter: handle, level: Mutex::default() }));
+        let _ = LOG.set(AdjustableLog { filter: handle, level: Mutex::default() });
     }
 }
 
@@ -49,6 +55,7 @@ pub fn set_level(level: Option<Level>) {
     if *current == level {
         return;
     }
+
     match log.filter.reload(directives(level)) {
         Ok(()) => *current = level,
         Err(error) => tracing::warn!(%error, "the level of the log cannot be changed"),
@@ -57,10 +64,15 @@ pub fn set_level(level: Option<Level>) {
 
 /// Builds the log filter for `level`. Without a level, the environment variable applies.
 fn directives(level: Option<Level>) -> EnvFilter {
-    let filter = env::var(LOG_VARIABLE).ok().filter(|_| level.is_none());
-    let filter = filter.and_then(|levels| EnvFilter::try_new(levels).ok());
+    if level.is_none()
+        && let Ok(levels) = env::var(LOG_VARIABLE)
+        && let Ok(filter) = EnvFilter::try_new(levels)
+    {
+        return filter;
+    }
+
     let word = level.unwrap_or(Level::Info).word();
-    filter.unwrap_or_else(|| EnvFilter::new(format!("{word},{LIBRARY_LEVELS}")))
+    EnvFilter::new(format!("{word},{LIBRARY_LEVELS}"))
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Start options of a node: the settings file of the data folder and its defaults.
+//!
+//! The file `covey.toml` is optional, and is read once, before the node starts. A *profile* is a
+//! named data folder, with which one user can run several nodes. Each node listens on two networks:
+//! the *lobby*, which any computer may enter in order to join, and the *fabric* of the members.
 
 use std::{
     collections::BTreeMap,
@@ -120,12 +124,14 @@ impl StartOptions {
         if !valid {
             return Err(OptionsError::Profile(name.to_owned()));
         }
+
         let data_dir = folder::user_data_dir().ok_or(OptionsError::NoHome)?.join(name);
         let (lobby_port, fabric_port) = if name == Self::DEFAULT_PROFILE {
             (DEFAULT_LOBBY_PORT, DEFAULT_FABRIC_PORT)
         } else {
             (0, 0)
         };
+
         Self::read(data_dir, lobby_port, fabric_port)
     }
 
@@ -141,7 +147,7 @@ impl StartOptions {
         Self::read(data_dir, 0, 0)
     }
 
-    /// Reads the settings file in `data_dir`. `default_lobby_port` and `default_fabric_port` are the default ports.
+    /// Reads the settings file in `data_dir`. The default ports apply unless the file states ports.
     fn read(
         data_dir: PathBuf,
         default_lobby_port: u16,
@@ -153,13 +159,14 @@ impl StartOptions {
             Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
             Err(source) => return Err(OptionsError::Read { path, source }),
         };
+
         let to_parse_error =
             |source| OptionsError::Parse { path: path.clone(), source: Box::new(source) };
         let mut table: toml::Table = text.parse().map_err(to_parse_error)?;
         let unusable = Self::take_unusable(&mut table);
-        let has_key = |key| table.contains_key(key);
-        let has_lobby_port = has_key("lobby_port");
-        let has_fabric_port = has_key("fabric_port");
+        let has_lobby_port = table.contains_key("lobby_port");
+        let has_fabric_port = table.contains_key("fabric_port");
+
         // Parse the text rather than the table if nothing was removed, because errors then include
         // the line number.
         let mut options: Self = if unusable.is_empty() {
@@ -167,13 +174,15 @@ impl StartOptions {
         } else {
             Self::deserialize(table).map_err(to_parse_error)?
         };
-        options.unusable = unusable;
+
         if !has_lobby_port {
             options.lobby_port = default_lobby_port;
         }
         if !has_fabric_port {
             options.fabric_port = default_fabric_port;
         }
+
+        options.unusable = unusable;
         options.data_dir = data_dir;
         Ok(options)
     }
@@ -183,6 +192,8 @@ impl StartOptions {
         let mut unusable = Vec::new();
         for key in Self::IGNORED_IF_INVALID {
             let Some(value) = table.get(key) else { continue };
+
+            // Each setting is tried on its own, so that an error can only be about that setting.
             let single_setting = toml::Table::from_iter([(key.to_owned(), value.clone())]);
             if let Err(error) = Self::deserialize(single_setting) {
                 let reason = error.message().trim().to_owned();
@@ -191,6 +202,7 @@ impl StartOptions {
                 table.remove(key);
             }
         }
+
         unusable
     }
 
@@ -213,24 +225,29 @@ impl StartOptions {
 
     /// Returns the configured defaults for settings of the cluster.
     pub(crate) fn cluster_defaults(&self) -> BTreeMap<Name, String> {
-        let default = Self::default();
+        // Four options have an equivalent setting. They count only if the user has changed them.
+        let built_in = Self::default();
+        let mut changed = Vec::new();
+        if self.weight != built_in.weight {
+            changed.push(("placement.weight", self.weight.to_string()));
+        }
+        if self.max_agents != built_in.max_agents {
+            changed.push(("placement.max_agents", self.max_agents.to_string()));
+        }
+        if self.event_days != built_in.event_days {
+            changed.push(("events.age", format!("{}d", self.event_days)));
+        }
+        if self.event_mib != built_in.event_mib {
+            changed.push(("events.size", self.event_mib.to_string()));
+        }
+
         let mut defaults = self.settings.clone();
-        let mut set_if_changed = |key: &str, differs: bool, value: String| {
-            if differs && let Some(setting) = setting(key) {
+        for (key, value) in changed {
+            if let Some(setting) = setting(key) {
                 defaults.insert(setting.name(), value);
             }
-        };
-        set_if_changed("placement.weight", self.weight != default.weight, self.weight.to_string());
-        let max_agents = self.max_agents;
-        set_if_changed(
-            "placement.max_agents",
-            max_agents != default.max_agents,
-            max_agents.to_string(),
-        );
-        let days = self.event_days;
-        let mib = self.event_mib;
-        set_if_changed("events.age", days != default.event_days, format!("{days}d"));
-        set_if_changed("events.size", mib != default.event_mib, mib.to_string());
+        }
+
         defaults
     }
 
@@ -293,18 +310,20 @@ pub enum OptionsError {
 ///
 /// # Errors
 ///
-/// The violated rule.
+/// Returns a message with the rule that the name violates.
 pub fn node_name(text: &str) -> Result<String, String> {
     let max_len = Node::MAX_NAME_LEN;
-    let name = Node::valid_name(text).map(str::to_owned);
-    name.ok_or_else(|| format!("a node's name has 1 to {max_len} characters, and no line breaks"))
+    match Node::valid_name(text) {
+        Some(name) => Ok(name.to_owned()),
+        None => Err(format!("a node's name has 1 to {max_len} characters, and no line breaks")),
+    }
 }
 
 /// Parses a join key.
 ///
 /// # Errors
 ///
-/// The reason, and the way to a valid key.
+/// Returns a message that says what is wrong, and how to get a valid key.
 pub fn parse_join_key(text: &str) -> Result<InviteLink, String> {
     text.parse::<InviteLink>().map_err(|error| {
         format!("the join key is invalid: {error}; `covey node invite --reusable` creates one")
@@ -315,24 +334,27 @@ pub fn parse_join_key(text: &str) -> Result<InviteLink, String> {
 ///
 /// # Errors
 ///
-/// The violated rule.
+/// Returns a message with the rule that the labels violate.
 pub fn node_labels(labels: BTreeMap<String, String>) -> Result<BTreeMap<String, String>, String> {
+    if Node::are_valid_labels(&labels) {
+        return Ok(labels);
+    }
+
     let max_count = Node::MAX_LABELS;
     let max_len = Node::MAX_NAME_LEN;
-    let are_valid = Node::are_valid_labels(&labels);
-    are_valid.then_some(labels).ok_or_else(|| {
-        format!(
-            "a node has {max_count} labels at most, with keys and values of {max_len} characters"
-        )
-    })
+    Err(format!(
+        "a node has {max_count} labels at most, with keys and values of {max_len} characters"
+    ))
 }
 
 fn name<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
-    node_name(&String::deserialize(deserializer)?).map(Some).map_err(serde::de::Error::custom)
+    let text = String::deserialize(deserializer)?;
+    node_name(&text).map(Some).map_err(serde::de::Error::custom)
 }
 
 fn key_link<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<InviteLink>, D::Error> {
-    parse_join_key(&String::deserialize(deserializer)?).map(Some).map_err(serde::de::Error::custom)
+    let text = String::deserialize(deserializer)?;
+    parse_join_key(&text).map(Some).map_err(serde::de::Error::custom)
 }
 
 fn labels<'de, D: Deserializer<'de>>(
@@ -350,6 +372,7 @@ fn rendezvous<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<PathB
         Wanted(bool),
         In(PathBuf),
     }
+
     Ok(match Rendezvous::deserialize(deserializer)? {
         Rendezvous::Wanted(true) => Some(rendezvous_dir()),
         Rendezvous::Wanted(false) => None,
@@ -361,14 +384,18 @@ fn rendezvous<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<PathB
 fn dns_servers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SocketAddr>, D::Error> {
     const DNS_PORT: u16 = 53;
 
-    let parse_address = |text: String| {
-        let with_port = text.parse::<SocketAddr>();
-        let without_port = || text.parse::<IpAddr>().map(|ip| SocketAddr::new(ip, DNS_PORT));
-        let to_error =
-            |_| serde::de::Error::custom(format!("{text:?} is no IP address of a server"));
-        with_port.or_else(|_| without_port()).map_err(to_error)
-    };
-    Vec::<String>::deserialize(deserializer)?.into_iter().map(parse_address).collect()
+    let mut servers = Vec::new();
+    for text in Vec::<String>::deserialize(deserializer)? {
+        if let Ok(address) = text.parse::<SocketAddr>() {
+            servers.push(address);
+        } else if let Ok(ip) = text.parse::<IpAddr>() {
+            servers.push(SocketAddr::new(ip, DNS_PORT));
+        } else {
+            return Err(serde::de::Error::custom(format!("{text:?} is no IP address of a server")));
+        }
+    }
+
+    Ok(servers)
 }
 
 /// Parses and validates the `[settings]` table. A dotted key may also be written as nested tables.
@@ -376,6 +403,8 @@ fn settings<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<BTreeMap<Name, String>, D::Error> {
     let mut values = BTreeMap::new();
+
+    // Tables that are yet to be read, each with the dotted prefix of its keys.
     let mut tables = vec![(String::new(), toml::Table::deserialize(deserializer)?)];
     while let Some((prefix, table)) = tables.pop() {
         for (key, value) in table {
@@ -386,16 +415,15 @@ fn settings<'de, D: Deserializer<'de>>(
                     continue;
                 }
                 toml::Value::String(text) => text,
-                non_string @ (toml::Value::Integer(_)
-                | toml::Value::Float(_)
-                | toml::Value::Boolean(_)
-                | toml::Value::Datetime(_)
-                | toml::Value::Array(_)) => non_string.to_string(),
+                other => other.to_string(),
             };
-            let (key, text) = parse_setting(&key, &text).map_err(serde::de::Error::custom)?;
-            values.insert(key, text);
+
+            let (name, normalized) =
+                parse_setting(&key, &text).map_err(serde::de::Error::custom)?;
+            values.insert(name, normalized);
         }
     }
+
     Ok(values)
 }
 
@@ -405,8 +433,11 @@ fn parse_setting(key: &str, text: &str) -> Result<(Name, String), String> {
     if setting.scope == SettingScope::Cluster {
         return Err(format!("{key} is set for the whole cluster alone"));
     }
-    let value = setting.kind.parse(text);
-    let value = value.map_err(|problem| format!("{key} cannot be {text:?}: {problem}"))?;
+
+    let value = setting
+        .kind
+        .parse(text)
+        .map_err(|problem| format!("{key} cannot be {text:?}: {problem}"))?;
     Ok((setting.name(), value.to_string()))
 }
 

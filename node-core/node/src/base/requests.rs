@@ -1,4 +1,8 @@
 //! Requests to the event loop, and their queue.
+//!
+//! The event loop, also called the driver, is the only owner of the node's state machine. Every
+//! other task reads or changes that state by sending a request through this queue. The loop handles
+//! the requests in order, between two steps of the state machine.
 
 use std::{fmt, sync::Arc, time::Duration};
 
@@ -84,13 +88,12 @@ impl RequestQueue {
         actor: NodeId,
         command: Command,
     ) -> Result<CommandOutcome, AskError> {
-        let make_request = |reply: oneshot::Sender<Result<CommandOutcome, CommandError>>| {
-            DriverRequest::Command { actor, command, reply }
+        let request = self.request(|reply| DriverRequest::Command { actor, command, reply });
+        let Ok(response) = timeout(COMMAND_TIMEOUT, request).await else {
+            return Err(AskError::TimedOut);
         };
-        match timeout(COMMAND_TIMEOUT, self.request(make_request)).await {
-            Ok(outcome) => Ok(outcome??),
-            Err(_) => Err(AskError::TimedOut),
-        }
+
+        response?.map_err(AskError::Refused)
     }
 
     /// Returns the current views; see [`NodeHandle::view_now`](crate::NodeHandle::view_now).
@@ -107,10 +110,13 @@ impl RequestQueue {
         &self,
         reader: impl FnOnce(&Node) -> T + Send + 'static,
     ) -> Result<T, AskError> {
-        // Sending the reply fails only if the caller has stopped waiting.
-        let make_reader =
-            |reply: oneshot::Sender<T>| NodeReader(Box::new(|node| drop(reply.send(reader(node)))));
-        self.request(|reply| DriverRequest::Read(make_reader(reply))).await
+        self.request(|reply: oneshot::Sender<T>| {
+            DriverRequest::Read(NodeReader(Box::new(|node| {
+                // Sending the reply fails only if the caller has stopped waiting.
+                let _ = reply.send(reader(node));
+            })))
+        })
+        .await
     }
 
     /// Sends a request, and waits for the response.
@@ -125,6 +131,7 @@ impl RequestQueue {
 
     /// Sends a request to the node; `None` if the node has stopped.
     pub(crate) async fn send(&self, request: DriverRequest) -> Option<()> {
-        self.0.upgrade()?.send(request).await.ok()
+        let sender = self.0.upgrade()?;
+        sender.send(request).await.ok()
     }
 }

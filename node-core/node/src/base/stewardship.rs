@@ -4,6 +4,9 @@
 //! key proposes the changes that are due. Rendezvous hashing selects the steward among the members
 //! that are up. Two nodes may act as steward at once, or none for a while. This is safe, because
 //! the log alone decides which proposals take effect.
+//!
+//! The survivor of a two-node cluster has no majority. It runs tasks and schedules in an *overlay*,
+//! a local copy of the cluster state, and is then the steward of all their keys.
 
 use std::{collections::BTreeSet, future::pending, sync::Arc};
 
@@ -20,6 +23,7 @@ use tokio::sync::{mpsc, watch};
 #[derive(Debug)]
 pub(crate) struct Stewardship {
     me: NodeId,
+    /// Part of the cluster state that holds the state of the work.
     part: StatePart,
     consensus: ConsensusHandle,
     /// Signals that a Raft group was opened.
@@ -41,6 +45,7 @@ impl Stewardship {
     ) -> Self {
         let group_opened = consensus.subscribe();
         let membership = consensus.membership();
+
         let mut stewardship =
             Self { me, part, consensus, group_opened, membership, group: None, inputs };
         stewardship.refresh_group();
@@ -52,6 +57,7 @@ impl Stewardship {
         if self.has_overlay() {
             return true;
         }
+
         let membership = self.membership.borrow();
         membership.as_ref().is_some_and(|(_, membership)| membership.is_steward(self.me, key))
     }
@@ -59,9 +65,9 @@ impl Stewardship {
     /// Returns `true` if a member is up and may run programs, as this node sees it.
     pub(crate) fn can_run_programs(&self, node: NodeId) -> bool {
         let membership = self.membership.borrow();
-        let mut eligible =
-            membership.iter().flat_map(|(_, members)| members.eligible_members(self.me));
-        eligible.any(|eligible| eligible == node)
+        let Some((_, members)) = membership.as_ref() else { return false };
+
+        members.eligible_members(self.me).any(|member| member == node)
     }
 
     /// Returns `true` if this node does the work alone in an overlay, outside the Raft log.
@@ -72,7 +78,10 @@ impl Stewardship {
     /// Returns the other members that are up, as this node sees it.
     pub(crate) fn live_peers(&self) -> BTreeSet<NodeId> {
         let membership = self.membership.borrow();
-        membership.as_ref().map(|(_, members)| members.alive.clone()).unwrap_or_default()
+        match membership.as_ref() {
+            Some((_, members)) => members.alive.clone(),
+            None => BTreeSet::new(),
+        }
     }
 
     /// Returns the id of this node.
@@ -83,14 +92,23 @@ impl Stewardship {
     /// Reads the cluster state as applied by this node; `None` without a [group](Self::group).
     pub(crate) fn read_local<T>(&self, read: impl FnOnce(&ClusterState) -> T) -> Option<T> {
         let group = self.group()?;
-        Some(if self.is_overlay_part() { group.read_tasks(read) } else { group.read_local(read).0 })
+        if self.is_overlay_part() {
+            return Some(group.read_tasks(read));
+        }
+
+        let (value, _) = group.read_local(read);
+        Some(value)
     }
 
     /// Returns the Raft group. Returns `None` if there is no group, or while the group replays its
     /// log, because work that was pending in an earlier state would then be done twice.
     pub(crate) fn group(&self) -> Option<Arc<RaftGroup>> {
         let (group, _) = self.group.as_ref()?;
-        (self.has_overlay() || !group.is_replaying()).then(|| Arc::clone(group))
+        if !self.has_overlay() && group.is_replaying() {
+            return None;
+        }
+
+        Some(Arc::clone(group))
     }
 
     /// Returns a lower bound of the Raft clock in nanoseconds; 0 without a Raft group.
@@ -122,12 +140,14 @@ impl Stewardship {
             // There is no open group, so wait until `group_opened` announces the next one.
             pending::<()>().await;
         };
+
         let is_running = tokio::select! {
             () = inputs.closed() => false,
             () = applied => true,
             changed = membership.changed() => changed.is_ok(),
             changed = group_opened.changed() => changed.is_ok(),
         };
+
         self.refresh_group();
         is_running
     }
@@ -141,11 +161,13 @@ impl Stewardship {
     fn refresh_group(&mut self) {
         let current = self.consensus.group();
         let previous = self.group.as_ref().map(|(group, _)| Arc::as_ptr(group));
-        if current.as_ref().map(Arc::as_ptr) != previous {
-            self.group = current.map(|group| {
-                let changes = group.follow(self.part);
-                (group, changes)
-            });
+        if current.as_ref().map(Arc::as_ptr) == previous {
+            return;
         }
+
+        self.group = current.map(|group| {
+            let changes = group.follow(self.part);
+            (group, changes)
+        });
     }
 }

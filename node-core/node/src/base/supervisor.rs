@@ -1,8 +1,8 @@
 //! Supervision of the node's long-lived tasks.
 //!
 //! A task that panics is created again after a pause, and the node lists the panic as a problem.
-//! Without the restart, the node would look healthy and remain the steward of work that it no
-//! longer does.
+//! Without the restart, the node would look healthy, and the other members would keep leaving work
+//! to it that it no longer does.
 //!
 //! # Invariants
 //!
@@ -23,8 +23,8 @@ use tokio::time::{Instant, sleep};
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// Longest pause before a restart. A task that has run for this long counts as recovered.
 const MAX_PAUSE: Duration = Duration::from_mins(1);
-/// Consecutive restarts of a task before the node stops. The pauses add up to seven minutes, in which
-/// a person can remove the input that causes the panic.
+/// Consecutive restarts of a task before the node stops. The pauses add up to seven minutes, in
+/// which a person can remove the input that causes the panic.
 const MAX_RESTARTS: u32 = 15;
 /// Time for which a panic is listed as a problem.
 const PROBLEM_TTL: Duration = Duration::from_hours(1);
@@ -40,10 +40,17 @@ pub(crate) struct Supervisor {
 
 #[derive(Debug, Default)]
 struct Panics {
-    /// Latest panic of each task that was restarted, with its time.
-    restarted: BTreeMap<&'static str, (TaskPanic, Instant)>,
+    /// Latest restart of each task, by the name of the task.
+    restarted: BTreeMap<&'static str, TaskRestart>,
     /// First panic that stops the node.
     fatal: Option<TaskPanic>,
+}
+
+/// Cause and time of a restart.
+#[derive(Debug)]
+struct TaskRestart {
+    panic: TaskPanic,
+    panicked_at: Instant,
 }
 
 impl Supervisor {
@@ -53,8 +60,10 @@ impl Supervisor {
         self.tasks.spawn(future);
     }
 
-    /// Returns a future that runs the task `name` until the task returns. After a panic, `create` makes
-    /// a new task, which must be able to rebuild its state. Too many consecutive panics stop the node.
+    /// Returns a future that runs the task `name` until the task returns.
+    ///
+    /// After a panic, `create` makes a new task, which must be able to rebuild its state. Too many
+    /// consecutive panics stop the node.
     pub(crate) fn supervise<C, F>(
         &self,
         name: &'static str,
@@ -65,20 +74,28 @@ impl Supervisor {
         F: Future<Output = ()>,
     {
         let supervisor = self.clone();
+
         async move {
             let mut restarts = 0;
             loop {
                 let started = Instant::now();
                 let Err(panic) = supervisor.run(name, create()).await else { return };
+
+                // A task that ran for long had recovered, so this panic begins a new series.
                 if started.elapsed() >= MAX_PAUSE {
                     restarts = 0;
                 }
                 if restarts == MAX_RESTARTS {
-                    return supervisor.escalate(panic);
+                    supervisor.escalate(panic);
+                    return;
                 }
+
                 tracing::error!(task = name, panic = panic.message, restarts, "restarting a task");
-                supervisor.panics.lock().restarted.insert(name, (panic, Instant::now()));
-                sleep(MAX_PAUSE.min(FIRST_PAUSE * (1 << restarts))).await;
+                let restart = TaskRestart { panic, panicked_at: Instant::now() };
+                supervisor.panics.lock().restarted.insert(name, restart);
+
+                let pause = MAX_PAUSE.min(FIRST_PAUSE * (1 << restarts));
+                sleep(pause).await;
                 restarts += 1;
             }
         }
@@ -92,6 +109,7 @@ impl Supervisor {
     ) -> impl Future<Output = ()> + use<F> {
         let supervisor = self.clone();
         let task = self.run(name, task);
+
         async move {
             if let Err(panic) = task.await {
                 supervisor.escalate(panic);
@@ -102,8 +120,8 @@ impl Supervisor {
     /// Returns the latest panic of each task that was restarted recently.
     pub(crate) fn recent_panics(&self) -> Vec<TaskPanic> {
         let mut panics = self.panics.lock();
-        panics.restarted.retain(|_, (_, panicked_at)| panicked_at.elapsed() < PROBLEM_TTL);
-        panics.restarted.values().map(|(panic, _)| panic.clone()).collect()
+        panics.restarted.retain(|_, restart| restart.panicked_at.elapsed() < PROBLEM_TTL);
+        panics.restarted.values().map(|restart| restart.panic.clone()).collect()
     }
 
     /// Returns the panic for which the node has to stop.
@@ -111,11 +129,12 @@ impl Supervisor {
         self.panics.lock().fatal.clone()
     }
 
-    /// Aborts the spawned tasks, and waits for their ends.
+    /// Aborts the spawned tasks, and waits until they have ended.
     pub(crate) async fn shutdown(&self) {
         self.tasks.shutdown().await;
     }
 
+    /// Runs a task once, and turns its panic into an error.
     fn run<F: Future<Output = ()>>(
         &self,
         name: &'static str,

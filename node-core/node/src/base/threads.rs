@@ -19,6 +19,7 @@ use tokio::{
 /// The operating system cannot create threads.
 pub fn runtime() -> io::Result<Runtime> {
     timer::enable_coalescing();
+
     let processors = available_parallelism().map_or(1, usize::from);
     let threads = (processors / 2).max(1);
     Builder::new_multi_thread().worker_threads(threads).thread_name("covey").enable_all().build()
@@ -29,7 +30,7 @@ pub(crate) async fn compute<T: Send + 'static>(work: impl FnOnce() -> T + Send +
     match spawn_blocking(work).await {
         Ok(value) => value,
         Err(error) if error.is_panic() => resume_unwind(error.into_panic()),
-        // The runtime shuts down, and drops the caller next.
+        // The runtime is shutting down and is about to drop the caller, so no result is needed.
         Err(_) => pending().await,
     }
 }

@@ -6,7 +6,8 @@ use covey_node_logic::Input;
 use covey_os::{clock, timer::Ticker};
 use tokio::{sync::mpsc, time::sleep};
 
-/// Coalesced timer that ends with the node; a late tick delays the following ones.
+/// Periodic timer that ends with the node. Its ticks are aligned with those of the event loop, so
+/// that the computer wakes up less often. A late tick delays the following ones.
 #[derive(Debug)]
 pub(crate) struct Ticks {
     ticker: Ticker,
@@ -34,6 +35,9 @@ impl Ticks {
 pub(crate) async fn next_second(offset_ms: u64) {
     const MIN_WAIT_MS: u64 = 200;
 
+    // Position within its second at which the minimum wait ends.
     let earliest_ms = (clock::wall().0 + MIN_WAIT_MS) % 1_000;
-    sleep(Duration::from_millis(MIN_WAIT_MS + (offset_ms + 1_000 - earliest_ms) % 1_000)).await;
+    let extra_wait_ms = (offset_ms + 1_000 - earliest_ms) % 1_000;
+
+    sleep(Duration::from_millis(MIN_WAIT_MS + extra_wait_ms)).await;
 }

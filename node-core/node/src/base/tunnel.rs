@@ -27,7 +27,9 @@ pub(crate) trait TunnelRequest: Serialize + DeserializeOwned {
 
 /// Handlers of the tunnels that other members open; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tunnels(Arc<Handlers<TunnelHandler>>);
+pub(crate) struct Tunnels {
+    handlers: Arc<Handlers<TunnelHandler>>,
+}
 
 /// Decodes a request of a member, and returns the future that serves its tunnel.
 type TunnelHandler = dyn Fn(NodeId, &[u8], Tunnel) -> Option<BoxFuture<'static, ()>> + Send + Sync;
@@ -43,9 +45,10 @@ impl Tunnels {
         handler: impl Fn(NodeId, R, Tunnel) -> F + Send + Sync + 'static,
     ) {
         let decode_and_handle = move |from, fields: &[u8], tunnel| {
-            Some(handler(from, wire::from_bytes(fields).ok()?, tunnel).boxed())
+            let request: R = wire::from_bytes(fields).ok()?;
+            Some(handler(from, request, tunnel).boxed())
         };
-        self.0.insert(R::NAME, R::ROLE, Arc::new(decode_and_handle));
+        self.handlers.insert(R::NAME, R::ROLE, Arc::new(decode_and_handle));
     }
 
     /// Serves a tunnel that the member `from` opened, until either side closes it. Closes the
@@ -59,18 +62,23 @@ impl Tunnels {
         let Ok(Ok(request)) = timeout(REQUEST_TIMEOUT, read_bytes(&mut tunnel)).await else {
             return;
         };
+
+        // Returning drops the tunnel. That is the answer to a stranger, and to a request that is
+        // unknown, forbidden or malformed.
         let Some(role) = roles.borrow().get(&from).copied() else { return };
-        let Some((handler, fields)) = self.0.find(&request, role) else { return };
+        let Some((handler, fields)) = self.handlers.find(&request, role) else { return };
         let Some(service) = handler(from, fields, tunnel) else { return };
-        // A removal is left to the fabric, which closes the whole connection: a handler that ends a
-        // membership has to complete its work.
+
+        // A member that is removed altogether does not count as demoted, because a handler that
+        // ends a membership has to complete its work. The network closes that connection itself.
         let is_demoted = |roles: &BTreeMap<NodeId, Role>| {
-            roles.get(&from).is_some_and(|role| self.0.find(&request, *role).is_none())
+            roles.get(&from).is_some_and(|role| self.handlers.find(&request, *role).is_none())
         };
         let demotion = async { roles.wait_for(is_demoted).await.is_ok() };
+
         tokio::select! {
             () = service => {}
-            true = demotion => {}
+            true = demotion => tracing::debug!(peer = ?from, "closing tunnel of a demoted member"),
         }
     }
 }
@@ -82,6 +90,7 @@ pub(crate) async fn open<R: TunnelRequest>(
     request: &R,
 ) -> io::Result<Tunnel> {
     let request = handlers::encode(R::NAME, request).map_err(io::Error::other)?;
+
     let mut tunnel = net.open_tunnel(to).await.map_err(io::Error::other)?;
     write_bytes(&mut tunnel, &request).await?;
     Ok(tunnel)
@@ -100,17 +109,22 @@ pub(crate) async fn write<T: Serialize>(
 pub(crate) async fn read<T: DeserializeOwned>(
     reader: &mut (impl AsyncRead + Unpin),
 ) -> io::Result<T> {
-    wire::from_bytes(&read_bytes(reader).await?).map_err(io::Error::other)
+    let bytes = read_bytes(reader).await?;
+    wire::from_bytes(&bytes).map_err(io::Error::other)
 }
 
 async fn write_bytes(writer: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
     let length = u16::try_from(bytes.len()).map_err(io::Error::other)?;
-    writer.write_all(&[&length.to_be_bytes()[..], bytes].concat()).await?;
+    let message = [length.to_be_bytes().as_slice(), bytes].concat();
+
+    writer.write_all(&message).await?;
     writer.flush().await
 }
 
 async fn read_bytes(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>> {
-    let mut bytes = vec![0; reader.read_u16().await?.into()];
+    let length = reader.read_u16().await?;
+
+    let mut bytes = vec![0; usize::from(length)];
     reader.read_exact(&mut bytes).await?;
     Ok(bytes)
 }

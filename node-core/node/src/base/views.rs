@@ -1,4 +1,6 @@
 //! Views of a node, which the event loop publishes.
+//!
+//! A view is a read-only copy of part of the node's state, in the form in which clients show it.
 
 use std::sync::Arc;
 

@@ -3,6 +3,8 @@
 //! Two live members keep the files of each agent, selected by rendezvous hashing, so that the agent
 //! can start elsewhere after the loss of a node. The node that sent the files keeps them too,
 //! because the two may be off, or may not have fetched them yet.
+//!
+//! The store keeps a tree for as long as some *owner* lists it. Here the owner is `agent/NAME`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,17 +34,19 @@ impl Content {
         let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else {
             return Ok(());
         };
+
         let owner = format!("{OWNER_PREFIX}{}", spec.name);
         self.run(move |store| keep_also(store, &owner, tree)).await
     }
 }
 
-/// Adds a tree to those of `owner`, if the store has all of it.
+/// Adds `tree` to the trees that `owner` keeps, if the store has all of it.
 fn keep_also(store: &ContentStore, owner: &str, tree: ContentId) -> Result<(), ContentError> {
     let mut trees = store.owners()?.remove(owner).unwrap_or_default();
     if trees.contains(&tree) || !store.missing(tree)?.is_empty() {
         return Ok(());
     }
+
     trees.push(tree);
     store.keep(owner, &trees)
 }
@@ -52,50 +56,58 @@ pub(super) async fn keep_copies(base: Base, content: Content) {
     let Base { id: me, consensus, requests, inputs, .. } = base;
     let membership = consensus.membership();
     let mut ticks = Ticks::new(INTERVAL, &inputs);
+
     while ticks.next().await {
-        let eligible = membership
-            .borrow()
-            .as_ref()
-            .map(|(_, members)| -> BTreeSet<NodeId> { members.eligible_members(me).collect() });
-        let Some(eligible) = eligible else { continue };
-        let files = requests.read(move |node| files_to_keep(node, &eligible)).await;
-        let Ok(files) = files else { return };
+        let eligible: BTreeSet<NodeId> = match membership.borrow().as_ref() {
+            Some((_, members)) => members.eligible_members(me).collect(),
+            None => continue,
+        };
+
+        let Ok(files) = requests.read(move |node| files_to_keep(node, &eligible)).await else {
+            // The node has stopped.
+            return;
+        };
         if let Err(error) = keep(&content, files).await {
             tracing::warn!(%error, "the content store fails");
         }
     }
 }
 
-/// Returns the files that `node` keeps, by owner. Those of earlier versions stay for a rollback.
+/// Returns the files that `node` has to keep, by owner. This includes the files of earlier
+/// versions, which a rollback needs.
 fn files_to_keep(
     node: &Node,
     eligible: &BTreeSet<NodeId>,
 ) -> BTreeMap<String, BTreeSet<ContentId>> {
     let mut files: BTreeMap<String, BTreeSet<ContentId>> = BTreeMap::new();
     for (key, value) in node.shared().iter() {
-        let spec = if let SharedValue::Spec(spec) = value {
-            spec
-        } else if let SharedValue::SpecVersion(version) = value {
-            &version.spec
-        } else {
-            continue;
+        let spec = match value {
+            SharedValue::Spec(spec) => spec,
+            SharedValue::SpecVersion(version) => &version.spec,
+            _ => continue,
         };
-        if let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime {
-            let owner = format!("{OWNER_PREFIX}{}", spec.name);
-            let is_sender = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
-            if is_sender || is_selected(node.id(), &owner, eligible) {
-                files.entry(owner).or_default().insert(tree);
-            }
+        let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else { continue };
+
+        // The stamp of a shared value names the node that wrote it.
+        let is_sender = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
+        let owner = format!("{OWNER_PREFIX}{}", spec.name);
+        if is_sender || is_selected(node.id(), &owner, eligible) {
+            files.entry(owner).or_default().insert(tree);
         }
     }
+
     files
 }
 
 /// Returns `true` if the node `me` is one of the two that keep the files of an owner.
 fn is_selected(me: NodeId, owner: &str, eligible: &BTreeSet<NodeId>) -> bool {
     let first = steward(owner, eligible.iter().copied());
-    let remaining_nodes = eligible.iter().copied().filter(|node| Some(*node) != first);
-    first == Some(me) || steward(owner, remaining_nodes) == Some(me)
+    if first == Some(me) {
+        return true;
+    }
+
+    let others = eligible.iter().copied().filter(|node| Some(*node) != first);
+    steward(owner, others) == Some(me)
 }
 
 /// Fetches and keeps `files`, and releases the files of all other agents. Files that no reachable
@@ -106,24 +118,36 @@ async fn keep(
 ) -> Result<(), ContentError> {
     let mut owners = content.run(ContentStore::owners).await?;
     owners.retain(|owner, _| owner.starts_with(OWNER_PREFIX));
+
     for (owner, wanted) in files {
         let kept = owners.remove(&owner).unwrap_or_default();
+
+        // The fetched objects must not be evicted before their owner lists them.
         let _guard = content.store().guard();
         let mut trees = Vec::new();
         for id in wanted {
-            let result = if kept.contains(&id) { Ok(()) } else { content.fetch(id, &[]).await };
-            match result {
+            if kept.contains(&id) {
+                trees.push(id);
+                continue;
+            }
+
+            match content.fetch(id, &[]).await {
                 Ok(()) => trees.push(id),
                 Err(error) => tracing::debug!(owner, %error, "cannot fetch the files yet"),
             }
         }
+
         if trees != kept {
             content.run(move |store| store.keep(&owner, &trees)).await?;
         }
     }
+
+    // The remaining owners are agents that were removed, or whose files other nodes keep now.
     for owner in owners.into_keys() {
+        tracing::debug!(owner, "releasing the files of an agent");
         content.run(move |store| store.release(&owner)).await?;
     }
+
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! Download of a tree from all of its holders at once.
+//! Download of a tree from all of its holders, the members that have it, at once.
 //!
 //! A download proceeds in rounds. Each round fetches one level of the tree, from the root down to
 //! the chunks, and skips subtrees that this node already has. Each holder sends batches of missing
@@ -53,6 +53,7 @@ struct MissingObjects {
     order: Vec<ObjectId>,
     /// Objects that have not arrived and are not currently requested from any holder.
     unrequested: Mutex<BTreeSet<ObjectId>>,
+    /// Time at which the round began.
     start: Instant,
 }
 
@@ -61,7 +62,7 @@ struct MissingObjects {
 struct ContentHolder {
     /// Objects that the member lacked when asked.
     lacking: BTreeSet<ObjectId>,
-    /// `true` once an object had a wrong hash.
+    /// `true` once it has sent an object that was too long or had a wrong hash.
     is_faulty: bool,
     /// `true` if its last transfer ended because no object was left for it.
     is_idle: bool,
@@ -73,11 +74,15 @@ impl MissingObjects {
     /// source is lost.
     fn new(mut objects: Vec<ObjectId>, node: NodeId) -> Self {
         let unrequested = Mutex::new(objects.iter().copied().collect());
+
         objects.sort_by_cached_key(|object| {
             let mut distance = object.0;
-            distance.iter_mut().zip(node.0).for_each(|(byte, node_byte)| *byte ^= node_byte);
+            for (byte, node_byte) in distance.iter_mut().zip(node.0) {
+                *byte ^= node_byte;
+            }
             distance
         });
+
         Self { order: objects, unrequested, start: Instant::now() }
     }
 
@@ -86,6 +91,7 @@ impl MissingObjects {
     fn take(&self, next: &mut usize, lacking: &BTreeSet<ObjectId>) -> BTreeSet<ObjectId> {
         let mut unrequested = self.unrequested.lock();
         let mut batch = BTreeSet::new();
+
         while batch.len() < BATCH_SIZE
             && let Some(object) = self.order.get(*next)
         {
@@ -94,7 +100,13 @@ impl MissingObjects {
                 batch.insert(*object);
             }
         }
+
         batch
+    }
+
+    /// Whether the known holders still have this round to themselves, without a search for others.
+    fn is_in_head_start(&self) -> bool {
+        self.order.len() <= SMALL_DOWNLOAD_OBJECTS && self.start.elapsed() < HEAD_START
     }
 
     /// Returns `true` if an object is left that `holder` may have.
@@ -121,34 +133,45 @@ impl Content {
         holders: &[NodeId],
         missing: impl Fn(&ContentStore) -> Result<Vec<ObjectId>, ContentError> + Clone + Send + 'static,
     ) -> Result<(), ContentFetchError> {
+        // Objects that have arrived must not be evicted to make room for the later ones.
         let _guard = self.store.guard();
         let mut holders: BTreeMap<NodeId, ContentHolder> =
             holders.iter().map(|node| (*node, ContentHolder::default())).collect();
         let mut idle_rounds = 0;
         let mut is_announced = false;
+
         loop {
             let objects = self.run(missing.clone()).await?;
             if objects.is_empty() {
                 return Ok(());
             }
+
             if objects.len() > SMALL_DOWNLOAD_OBJECTS && !is_announced {
                 // Announce early, so that other nodes can fetch the parts that have arrived. This
                 // is not worthwhile for a small download.
                 self.provide(id);
                 is_announced = true;
             }
+
             let round = MissingObjects::new(objects, self.net.node());
             self.fetch_round(id, &round, &mut holders).await?;
-            if round.unrequested.lock().len() < round.order.len() {
+
+            // No request is open after a round, so every object that did not arrive is unrequested.
+            let has_progressed = round.unrequested.lock().len() < round.order.len();
+            if has_progressed {
                 idle_rounds = 0;
                 continue;
             }
+
             idle_rounds += 1;
             if idle_rounds == MAX_IDLE_ROUNDS {
                 return Err(ContentFetchError::NoHolder(id));
             }
+
             // Ask for everything again, because the holders may still be fetching the tree too.
-            holders.values_mut().for_each(|holder| holder.lacking.clear());
+            for holder in holders.values_mut() {
+                holder.lacking.clear();
+            }
             sleep(IDLE_PAUSE).await;
         }
     }
@@ -160,8 +183,12 @@ impl Content {
         missing: &MissingObjects,
         holders: &mut BTreeMap<NodeId, ContentHolder>,
     ) -> Result<(), ContentFetchError> {
+        // Results of the latest search for further holders; `None` before the first search.
         let mut providers = None;
         let mut searches = interval_at(Instant::now() + SEARCH_INTERVAL, SEARCH_INTERVAL);
+
+        // A holder moves out of `holders` while its transfer runs, and returns with the result.
+        // This node counts as seen from the start, so that it never asks itself.
         let mut transfers = FuturesUnordered::new();
         let mut seen_nodes = BTreeSet::from([self.net.node()]);
         for (node, holder) in mem::take(holders) {
@@ -171,23 +198,28 @@ impl Content {
                 holders.insert(node, holder);
             }
         }
+
         while !transfers.is_empty() || !missing.unrequested.lock().is_empty() {
-            if providers.is_none()
-                && (transfers.is_empty()
-                    || missing.order.len() > SMALL_DOWNLOAD_OBJECTS
-                    || missing.start.elapsed() >= HEAD_START)
-            {
+            if providers.is_none() && (transfers.is_empty() || !missing.is_in_head_start()) {
                 providers = Some(self.net.providers(id).await);
             }
+
             let is_searching = providers.is_some();
             tokio::select! {
+                // The head start is over, so the next iteration begins to search.
                 () = sleep_until(missing.start + HEAD_START), if !is_searching => {}
-                Some(node) = async { providers.as_mut()?.recv().await } => if seen_nodes.insert(node) {
-                    transfers.push(self.fetch_from(node, ContentHolder::default(), missing));
-                },
+
+                // The search has found a holder.
+                Some(node) = async { providers.as_mut()?.recv().await } => {
+                    if seen_nodes.insert(node) {
+                        transfers.push(self.fetch_from(node, ContentHolder::default(), missing));
+                    }
+                }
+
                 Some(result) = transfers.next() => {
                     let (node, holder) = result?;
                     holders.insert(node, holder);
+
                     // Objects that this holder did not send go to those that have run out of work.
                     let idle_holders = holders
                         .extract_if(.., |_, holder| holder.is_idle && missing.has_work_for(holder));
@@ -195,8 +227,10 @@ impl Content {
                         transfers.push(self.fetch_from(node, holder, missing));
                     }
                 }
+
                 _ = searches.tick(), if !transfers.is_empty() => {
                     providers = Some(self.net.providers(id).await);
+
                     // Ask the finished holders again, because they may have received more of the
                     // tree meanwhile.
                     for (node, holder) in holders.extract_if(.., |_, holder| !holder.is_faulty) {
@@ -204,9 +238,12 @@ impl Content {
                         transfers.push(self.fetch_from(node, holder, missing));
                     }
                 }
+
+                // The search and all transfers have ended, and objects are still missing.
                 else => break,
             }
         }
+
         Ok(())
     }
 
@@ -221,6 +258,7 @@ impl Content {
         let Ok(mut tunnel) = tunnel::open(&self.net, node, &ContentRequest::Objects).await else {
             return Ok((node, holder));
         };
+
         let mut next = 0;
         let mut is_open = true;
         while is_open && !holder.is_faulty {
@@ -229,14 +267,17 @@ impl Content {
                 holder.is_idle = true;
                 break;
             }
+
             let result = receive(&self.store, &mut tunnel, &mut batch, &mut holder).await;
             // Return the objects that did not arrive, so that another holder can send them.
             missing.unrequested.lock().extend(batch);
             is_open = result?;
         }
+
         if holder.is_faulty {
             tracing::warn!(peer = ?node, "member sent damaged content; skipping this member");
         }
+
         Ok((node, holder))
     }
 }
@@ -251,50 +292,76 @@ async fn receive(
 ) -> Result<bool, ContentError> {
     let mut is_open = tunnel::write(tunnel, batch).await.is_ok();
     let mut requested_ids = batch.clone().into_iter().peekable();
+
     while is_open && !holder.is_faulty && requested_ids.peek().is_some() {
         // Collect small objects, so that one call on a blocking thread stores all of them.
         let mut objects = Vec::new();
         let mut size = 0;
         while size < ContentStore::MAX_OBJECT_LEN
-            && is_open
-            && !holder.is_faulty
             && let Some(id) = requested_ids.next()
         {
             match read_object(tunnel).await {
-                Ok(Some(bytes)) if bytes.is_empty() => drop(holder.lacking.insert(id)),
-                Ok(Some(bytes)) => {
+                Ok(ObjectReply::Object(bytes)) => {
                     size += bytes.len();
                     objects.push((id, bytes));
                 }
-                Ok(None) => holder.is_faulty = true,
-                Err(_) => is_open = false,
+                Ok(ObjectReply::Lacking) => {
+                    holder.lacking.insert(id);
+                }
+                Ok(ObjectReply::TooLong) => {
+                    holder.is_faulty = true;
+                    break;
+                }
+                Err(_) => {
+                    is_open = false;
+                    break;
+                }
             }
         }
-        let put = move |store: &ContentStore| {
+
+        // The store checks each hash, so what has arrived is worth storing even after a failure.
+        let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, move |store| {
             Ok(objects.iter().map(|(id, bytes)| (*id, store.put_object(id, bytes))).collect())
-        };
-        let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, put).await?;
+        })
+        .await?;
+
         for (id, result) in results {
             match result {
-                Ok(()) => drop(batch.remove(&id)),
+                Ok(()) => {
+                    batch.remove(&id);
+                }
                 Err(ContentError::Corrupt(_)) => holder.is_faulty = true,
                 Err(error) => return Err(error),
             }
         }
     }
+
     Ok(is_open)
 }
 
-/// Reads an object; `None` if it is too long.
-async fn read_object(tunnel: &mut Tunnel) -> io::Result<Option<Vec<u8>>> {
+/// Reply of a holder to the request for one object.
+enum ObjectReply {
+    Object(Vec<u8>),
+    /// The holder does not have the object, or withholds it.
+    Lacking,
+    /// The holder announced more bytes than any object has. They were not read.
+    TooLong,
+}
+
+/// Reads the reply for the next object of a batch.
+async fn read_object(tunnel: &mut Tunnel) -> io::Result<ObjectReply> {
     let length = timeout(OBJECT_TIMEOUT, tunnel.read_u32()).await??;
     let length = usize::try_from(length).map_err(io::Error::other)?;
-    if length > ContentStore::MAX_OBJECT_LEN {
-        return Ok(None);
+    if length == 0 {
+        return Ok(ObjectReply::Lacking);
     }
+    if length > ContentStore::MAX_OBJECT_LEN {
+        return Ok(ObjectReply::TooLong);
+    }
+
     let mut bytes = vec![0; length];
     timeout(OBJECT_TIMEOUT, tunnel.read_exact(&mut bytes)).await??;
-    Ok(Some(bytes))
+    Ok(ObjectReply::Object(bytes))
 }
 
 #[cfg(test)]

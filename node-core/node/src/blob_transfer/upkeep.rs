@@ -1,4 +1,8 @@
 //! Work on the store in the background: deletion of unused objects, verification, and repair.
+//!
+//! Each of the three is a supervised task. `verify` slowly reads all kept objects, so that the
+//! store notices corrupt ones before they are needed. `repair` then fetches the lost objects from
+//! other members.
 
 use std::time::Duration;
 
@@ -20,9 +24,11 @@ const CACHE_TIME: Duration = Duration::from_hours(24);
 const FIRST_VERIFICATION_DELAY: Duration = Duration::from_secs(15);
 /// Time between two verifications of all kept objects, as is usual for scrubs of consumer disks.
 const VERIFICATION_INTERVAL: Duration = Duration::from_hours(7 * 24);
-/// Number of objects verified in one step, and the pause after each step. This reads 4 MiB per
-/// second on average, or a terabyte in three days.
-const VERIFICATION_STEP: (usize, Duration) = (64, Duration::from_secs(1));
+/// Number of objects verified in one step.
+const VERIFICATION_STEP: usize = 64;
+/// Pause after each step. Verification thus reads 4 MiB per second on average, or a terabyte in
+/// three days.
+const VERIFICATION_PAUSE: Duration = Duration::from_secs(1);
 /// Interval between two repairs while the same members are up.
 const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
 
@@ -30,12 +36,15 @@ const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
 pub(super) async fn trim(base: Base, content: Content) {
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
     let mut next_cache_trim = Instant::now();
+
     while ticks.next().await {
         let mut result = content.run(ContentStore::trim).await;
         if next_cache_trim <= Instant::now() {
             next_cache_trim = Instant::now() + CACHE_TIME;
-            result = result.and(content.run(ContentStore::trim_cache).await);
+            let cache_result = content.run(ContentStore::trim_cache).await;
+            result = result.and(cache_result);
         }
+
         if let Err(error) = result {
             tracing::warn!(%error, "unused content is not deleted");
         }
@@ -44,22 +53,32 @@ pub(super) async fn trim(base: Base, content: Content) {
 
 /// Periodically reads all kept objects to detect corruption.
 pub(super) async fn verify(content: Content) {
-    let store = content.store();
     sleep(FIRST_VERIFICATION_DELAY).await;
+
     loop {
-        let (size, pause) = VERIFICATION_STEP;
-        let mut objects = super::run(store, ContentStore::kept_objects).await.unwrap_or_default();
+        let mut objects = match content.run(ContentStore::kept_objects).await {
+            Ok(objects) => objects,
+            Err(error) => {
+                tracing::warn!(%error, "stored content cannot be listed for verification");
+                Vec::new()
+            }
+        };
+
         // Start at a random object, so that a computer that runs for only an hour a day still
         // verifies all objects eventually.
-        let start = entropy::bytes().map_or(0, usize::from_le_bytes) % objects.len().max(1);
+        let random = entropy::bytes().map_or(0, usize::from_le_bytes);
+        let start = random % objects.len().max(1);
         objects.rotate_left(start);
-        for step in objects.chunks(size) {
+
+        for step in objects.chunks(VERIFICATION_STEP) {
             let step = step.to_vec();
-            if let Err(error) = super::run(store, move |store| store.verify_objects(&step)).await {
+            if let Err(error) = content.run(move |store| store.verify_objects(&step)).await {
                 tracing::warn!(%error, "stored content cannot be verified");
             }
-            sleep(pause).await;
+            sleep(VERIFICATION_PAUSE).await;
         }
+
+        // Free the list before the long sleep.
         drop(objects);
         sleep(VERIFICATION_INTERVAL).await;
     }
@@ -71,17 +90,23 @@ pub(super) async fn repair(base: Base, content: Content) {
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
     let mut next_repair = Instant::now();
     let mut asked_members = Vec::new();
+
     while ticks.next().await {
-        let members: Vec<NodeId> = membership
-            .borrow()
-            .iter()
-            .flat_map(|(_, members)| members.eligible_members(base.id))
-            .collect();
+        let members: Vec<NodeId> = match membership.borrow().as_ref() {
+            Some((_, members)) => members.eligible_members(base.id).collect(),
+            None => Vec::new(),
+        };
+
+        // A member that has just come up may have the lost objects, so ask again at once.
         let is_due = next_repair <= Instant::now() || members != asked_members;
-        match content.repair(is_due.then_some(&members)).await {
+        let holders = if is_due { Some(members.as_slice()) } else { None };
+
+        match content.repair(holders).await {
+            // All trees are complete. New damage is repaired without delay.
             Ok(true) => next_repair = Instant::now(),
             Ok(false) if is_due => {
-                (next_repair, asked_members) = (Instant::now() + REPAIR_INTERVAL, members);
+                next_repair = Instant::now() + REPAIR_INTERVAL;
+                asked_members = members;
             }
             Ok(false) => {}
             Err(error) => tracing::warn!(%error, "the content store fails"),
@@ -94,18 +119,23 @@ impl Content {
     /// Returns `true` if all kept trees are complete.
     async fn repair(&self, holders: Option<&[NodeId]>) -> Result<bool, ContentError> {
         let mut damaged_trees = self.run(ContentStore::damaged).await?;
+
         if let (Some(first_tree), Some(holders)) = (damaged_trees.first(), holders) {
+            // This fetches the lost objects of all trees. The id only serves to find more holders.
             let result =
                 self.fetch_objects(first_tree.content, holders, ContentStore::lost_objects).await;
             match result {
                 Ok(()) => {
                     tracing::info!(trees = damaged_trees.len(), "damaged content was repaired");
                 }
+                // This case is reported below, once for each change of the damage.
                 Err(ContentFetchError::NoHolder(_)) => {}
                 Err(error) => tracing::warn!(%error, "damaged content is not repaired"),
             }
+
             damaged_trees = self.run(ContentStore::damaged).await?;
         }
+
         let is_complete = damaged_trees.is_empty();
         if !is_complete && damaged_trees != self.damaged() {
             tracing::warn!(
@@ -113,6 +143,7 @@ impl Content {
                 "no member has the objects that kept content lacks"
             );
         }
+
         *self.damaged.lock() = damaged_trees;
         Ok(is_complete)
     }

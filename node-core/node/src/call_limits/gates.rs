@@ -1,4 +1,7 @@
 //! Circuit breaker and bulkhead for each agent that this node calls.
+//!
+//! The two together are the agent's *gate*, which is created at the first call. Every call looks up
+//! its gate, so the table is sharded and each gate has a lock of its own.
 
 use std::sync::Arc;
 
@@ -12,6 +15,7 @@ use tokio::sync::oneshot;
 #[derive(Debug)]
 pub(super) struct Gate {
     pub(super) breaker: Breaker,
+    /// Each queued call waits for a message that tells it that it has a slot.
     pub(super) bulkhead: Bulkhead<oneshot::Sender<()>>,
     /// Node of the agent before its route last changed.
     pub(super) node: Option<NodeId>,
@@ -37,24 +41,42 @@ pub(super) struct Gates {
 const SHARD_CAPACITY: usize = 1_024;
 
 impl SharedGate {
+    fn new(me: NodeId) -> Self {
+        let gate = Gate {
+            breaker: Breaker::new(me),
+            bulkhead: Bulkhead::default(),
+            node: None,
+            rejected_by_breaker: 0,
+            rejected_by_bulkhead: 0,
+        };
+        Self(Arc::new(Mutex::new(gate)))
+    }
+
     pub(super) fn lock(&self) -> MutexGuard<'_, Gate> {
         self.0.lock()
     }
 
+    /// Whether the gate can be removed: only the table refers to it, and it has no state to keep.
     fn is_idle(&self, now: Instant) -> bool {
         let is_unused = Arc::strong_count(&self.0) == 1;
         let gate = self.lock();
-        is_unused && gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0)
+        is_unused && gate.is_idle(now)
     }
 }
 
 impl Gate {
+    /// Whether the circuit breaker is idle, and no call is running or queued.
+    pub(super) fn is_idle(&self, now: Instant) -> bool {
+        let (running, queued) = self.bulkhead.counts();
+        self.breaker.is_idle(now) && running == 0 && queued == 0
+    }
+
     /// Admits queued calls while the bulkhead has free slots.
     pub(super) fn advance(&mut self, rule: &BulkheadRule) {
         while let Some(waiter) = self.bulkhead.advance(rule) {
             // The send fails if the caller has given up. That caller then finds that its ticket is
             // no longer queued, and releases the slot itself.
-            let _gone = waiter.send(()).is_err();
+            let _ = waiter.send(());
         }
     }
 }
@@ -74,20 +96,14 @@ impl Gates {
         if let Some(gate) = self.get(name) {
             return gate;
         }
-        let gate = || {
-            SharedGate(Arc::new(Mutex::new(Gate {
-                breaker: Breaker::new(self.me),
-                bulkhead: Bulkhead::default(),
-                node: None,
-                rejected_by_breaker: 0,
-                rejected_by_bulkhead: 0,
-            })))
-        };
+
         let mut shard = self.shards.shard_for(name).write();
         if shard.len() >= SHARD_CAPACITY {
             shard.retain(|_, gate| !gate.is_idle(now));
         }
-        shard.entry(name.clone()).or_insert_with(gate).clone()
+
+        // Another call may have created the gate since the lookup above.
+        shard.entry(name.clone()).or_insert_with(|| SharedGate::new(self.me)).clone()
     }
 
     /// Returns `true` if a report of another node may create an entry for `name`. The limit keeps
@@ -99,14 +115,11 @@ impl Gates {
 
     /// Returns the guards of all agents, sorted by name.
     pub(super) fn all(&self) -> Vec<(Name, SharedGate)> {
-        let mut gates: Vec<_> = self
-            .shards
-            .iter()
-            .flat_map(|shard| {
-                let shard = shard.read();
-                shard.iter().map(|(name, gate)| (name.clone(), gate.clone())).collect::<Vec<_>>()
-            })
-            .collect();
+        let mut gates: Vec<(Name, SharedGate)> = Vec::new();
+        for shard in self.shards.iter() {
+            gates.extend(shard.read().iter().map(|(name, gate)| (name.clone(), gate.clone())));
+        }
+
         gates.sort_by(|(a, _), (b, _)| a.cmp(b));
         gates
     }

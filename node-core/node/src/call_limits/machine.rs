@@ -1,4 +1,9 @@
 //! The [`Guard`] of a node: rules, circuit breakers, bulkheads, and rate limits.
+//!
+//! Every call to an agent goes through [`Guard::enter`]. The call takes a token from each rate
+//! limit that matches, and then passes the agent's *gate*: its circuit breaker, and its bulkhead,
+//! which limits concurrent calls. The decisions are made by `covey_cluster_logic`; this module adds
+//! the clock, the locks and the waiting.
 
 use std::{
     fmt,
@@ -12,9 +17,9 @@ use std::{
 use arc_swap::ArcSwap;
 use covey_cluster_logic::{
     call_limits::{
-        self, BreakerChange, BreakerPhase, BreakerRule, BreakerState, BulkheadEntry, BulkheadFull,
-        BulkheadRule, GateView, GuardError, GuardView, Limiter, OpenPeriod, Quota, QuotaRequest,
-        QuotaState, RateRules, RemoteBreakerChange, TokenGrant,
+        BreakerChange, BreakerPhase, BreakerRule, BreakerState, BulkheadEntry, BulkheadFull,
+        BulkheadRule, CallPass, CallResult, GateView, GuardError, GuardView, Limiter, OpenPeriod,
+        Quota, QuotaRequest, QuotaState, RateRules, RemoteBreakerChange, TokenGrant,
     },
     settings::Values,
 };
@@ -29,7 +34,7 @@ use tokio::{
 
 use super::{
     Permit,
-    gates::{Gate, Gates, SharedGate},
+    gates::{Gate, Gates},
     permit::BulkheadPlace,
     rates::TakenTokens,
     unpublished::UnpublishedChanges,
@@ -37,12 +42,16 @@ use super::{
 
 /// Guards of one node; cheap to clone.
 #[derive(Clone, Debug)]
-pub(crate) struct Guard(pub(super) Arc<GuardInner>);
+pub(crate) struct Guard {
+    pub(super) inner: Arc<GuardInner>,
+}
 
+/// State that the clones of a guard share.
 pub(super) struct GuardInner {
     pub(super) clock: Clock,
     pub(super) rules: ArcSwap<Rules>,
     pub(super) gates: Gates,
+    /// Token buckets of the rate limits.
     limiter: Mutex<Limiter>,
     /// Notified at the end of each quota request.
     pub(super) quota_answered: Notify,
@@ -64,6 +73,16 @@ pub(crate) struct Rules {
     pub(crate) breaker: BreakerRule,
     pub(crate) bulkhead: BulkheadRule,
     pub(crate) rates: RateRules,
+}
+
+/// A call that has passed the circuit breaker, and that runs or is queued in the bulkhead.
+struct GateEntry {
+    pass: CallPass,
+    /// New state of the circuit breaker, if the call changed it.
+    breaker_change: Option<BreakerChange>,
+    place: BulkheadPlace,
+    /// Signals that a queued call has got a slot; `None` if the call need not wait.
+    admission: Option<oneshot::Receiver<()>>,
 }
 
 /// Source of tokens for cluster-wide rate limits.
@@ -106,7 +125,7 @@ impl Guard {
     pub(super) const MAX_LISTED: usize = 1_000;
 
     pub(crate) fn new(me: NodeId, rules: Rules, tokens: Arc<dyn TokenSource>) -> Self {
-        Self(Arc::new(GuardInner {
+        let inner = GuardInner {
             clock: Clock::start(),
             rules: ArcSwap::from_pointee(rules),
             gates: Gates::new(me),
@@ -117,15 +136,20 @@ impl Guard {
             tokens,
             parties: AtomicU32::new(1),
             tasks: TaskSet::default(),
-        }))
+        };
+        Self { inner: Arc::new(inner) }
     }
 
     /// Replaces the rules.
     pub(crate) fn set_rules(&self, rules: Rules) {
-        let old_rules = self.0.rules.swap(Arc::new(rules));
-        let bulkhead = self.0.rules.load().bulkhead;
+        let old_rules = self.inner.rules.swap(Arc::new(rules));
+        let bulkhead = self.inner.rules.load().bulkhead;
+
+        // A higher limit may have made room for calls that are queued.
         if old_rules.bulkhead != bulkhead {
-            self.0.gates.all().iter().for_each(|(_, gate)| gate.lock().advance(&bulkhead));
+            for (_, gate) in &self.inner.gates.all() {
+                gate.lock().advance(&bulkhead);
+            }
         }
     }
 
@@ -133,7 +157,7 @@ impl Guard {
     /// is no majority.
     pub(crate) fn set_parties(&self, parties: usize) {
         let parties = u32::try_from(parties).unwrap_or(u32::MAX).max(1);
-        self.0.parties.store(parties, Ordering::Relaxed);
+        self.inner.parties.store(parties, Ordering::Relaxed);
     }
 
     /// Admits a call by `actor` to `method` of the agent `name`, and waits for a free slot. Returns
@@ -150,15 +174,16 @@ impl Guard {
         now: tokio::time::Instant,
         deadline: tokio::time::Instant,
     ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
-        let (taken_tokens, now) = if self.0.rules.load().rates.is_empty() {
-            (TakenTokens::default(), self.0.clock.at(now))
+        let (taken_tokens, now) = if self.inner.rules.load().rates.is_empty() {
+            (TakenTokens::default(), self.inner.clock.at(now))
         } else {
-            let taken_tokens =
-                self.take_tokens(actor, &format!("agent.call:{name}:{method}"), deadline).await?;
+            let operation = format!("agent.call:{name}:{method}");
+            let taken_tokens = self.take_tokens(actor, &operation, deadline).await?;
+            // The call may have waited for a token grant, so read the clock again.
             (taken_tokens, self.now())
         };
-        let result = self.acquire_permit(name, now, deadline).await;
-        match result {
+
+        match self.acquire_permit(name, now, deadline).await {
             Ok((mut permit, breaker_change)) => {
                 permit.tokens = taken_tokens;
                 Ok((permit, breaker_change))
@@ -180,68 +205,51 @@ impl Guard {
         deadline: tokio::time::Instant,
     ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
         let (breaker_rule, bulkhead_rule) = {
-            let rules = self.0.rules.load();
+            let rules = self.inner.rules.load();
             (rules.breaker, rules.bulkhead)
         };
-        let shared_gate = self.0.gates.open(name, now);
-        let mut admission = None;
-        let (place, breaker_change, pass) = {
-            let mut gate = shared_gate.lock();
-            let (pass, breaker_change) =
-                gate.breaker.admit(now, &breaker_rule).map_err(|open_period| {
-                    gate.rejected_by_breaker += 1;
-                    breaker_error(name, open_period, now)
-                })?;
-            let make_waiter = || {
-                let (sender, reply) = oneshot::channel();
-                admission = Some(reply);
-                sender
-            };
-            match gate.bulkhead.enter(&bulkhead_rule, make_waiter) {
-                Ok(BulkheadEntry::Runs) => (BulkheadPlace::Running, breaker_change, pass),
-                Ok(BulkheadEntry::Waits(ticket)) => {
-                    (BulkheadPlace::Queued(ticket), breaker_change, pass)
-                }
-                Err(full) => {
-                    gate.rejected_by_bulkhead += 1;
-                    // The call is not made, so its pass is returned without a result. If the call
-                    // was a probe of the circuit breaker, a later call takes its place.
-                    gate.breaker.record_result(
-                        now,
-                        &breaker_rule,
-                        pass,
-                        call_limits::CallResult::Inconclusive,
-                    );
-                    return Err(bulkhead_error(name, full, &bulkhead_rule, Duration::ZERO));
-                }
-            }
-        };
-        let mut permit = Permit::new(self.clone(), shared_gate, pass, place);
+
+        let gate = self.inner.gates.open(name, now);
+        let GateEntry { pass, breaker_change, place, mut admission } =
+            gate.lock().enter(name, now, &breaker_rule, &bulkhead_rule)?;
+
+        // The permit is created before the wait, so that a cancelled call leaves the queue.
+        let mut permit = Permit::new(self.clone(), gate, pass, place);
+
         if let Some(admission) = &mut admission {
             let wait_deadline = deadline.min(tokio::time::Instant::now() + bulkhead_rule.wait);
             let was_admitted = timeout_at(wait_deadline, admission).await.is_ok();
-            permit.end_wait(was_admitted).map_err(|full| {
-                bulkhead_error(name, full, &bulkhead_rule, self.now().since(now))
-            })?;
-            permit.recheck().map_err(|open_period| breaker_error(name, open_period, self.now()))?;
+            if let Err(full) = permit.end_wait(was_admitted) {
+                let waited = self.now().since(now);
+                return Err(bulkhead_error(name, full, &bulkhead_rule, waited));
+            }
+
+            // The circuit breaker may have opened during the wait.
+            if let Err(open_period) = permit.recheck() {
+                return Err(breaker_error(name, open_period, self.now()));
+            }
         }
+
         Ok((permit, breaker_change))
     }
 
     /// Applies a state change of another node's circuit breaker for `name`.
     pub(crate) fn apply_remote_change(&self, name: &Name, remote_change: RemoteBreakerChange) {
-        let rule = self.0.rules.load().breaker;
+        let rule = self.inner.rules.load().breaker;
         let now = self.now();
+
+        // Only an opened breaker is worth a new gate, because a missing gate counts as closed.
         let gate = match remote_change.change {
-            BreakerChange::Opened { .. } if self.0.gates.has_room(name) => {
-                self.0.gates.open(name, now)
+            BreakerChange::Opened { .. } if self.inner.gates.has_room(name) => {
+                self.inner.gates.open(name, now)
             }
             BreakerChange::Opened { .. } => return,
             BreakerChange::Closed | BreakerChange::Probing { .. } => {
-                let Some(gate) = self.0.gates.get(name) else { return };
+                let Some(gate) = self.inner.gates.get(name) else { return };
                 gate
             }
         };
+
         gate.lock().breaker.apply_remote_change(now, &rule, remote_change);
     }
 
@@ -255,18 +263,26 @@ impl Guard {
         old_node: Option<NodeId>,
         new_node: Option<NodeId>,
     ) -> Option<BreakerChange> {
-        let gate = self.0.gates.get(name)?;
+        let gate = self.inner.gates.get(name)?;
         let mut gate = gate.lock();
+
+        // During a move the agent may have no route for a while, so remember where it last was.
         gate.node = old_node.or(gate.node);
         if new_node.is_none() || new_node == gate.node {
             return None;
         }
+
         let state = gate.breaker.phase(self.now());
         gate.breaker.close();
-        let (BreakerState::Open(open_period) | BreakerState::HalfOpen(open_period)) = state else {
-            return None;
-        };
-        (open_period.by == self.0.gates.me).then_some(BreakerChange::Closed)
+
+        match state {
+            BreakerState::Open(period) | BreakerState::HalfOpen(period)
+                if period.by == self.inner.gates.me =>
+            {
+                Some(BreakerChange::Closed)
+            }
+            _ => None,
+        }
     }
 
     /// Closes the circuit breaker of `name`, or all of them. Returns the names whose breaker was
@@ -275,54 +291,107 @@ impl Guard {
         let now = self.now();
         let gates = match name {
             Some(name) => {
-                self.0.gates.get(name).map(|gate| (name.clone(), gate)).into_iter().collect()
+                let Some(gate) = self.inner.gates.get(name) else { return Vec::new() };
+                vec![(name.clone(), gate)]
             }
-            None => self.0.gates.all(),
+            None => self.inner.gates.all(),
         };
-        let close = |(name, gate): (Name, SharedGate)| {
-            let breaker = &mut gate.lock().breaker;
-            let was_open = breaker.phase(now) != BreakerState::Closed;
-            breaker.close();
-            was_open.then_some(name)
-        };
-        gates.into_iter().filter_map(close).collect()
+
+        let mut were_open = Vec::new();
+        for (name, gate) in gates {
+            let mut gate = gate.lock();
+            if gate.breaker.phase(now) != BreakerState::Closed {
+                were_open.push(name);
+            }
+            gate.breaker.close();
+        }
+
+        were_open
     }
 
     /// Returns the current state of all guards.
     pub(crate) fn view(&self) -> GuardView {
         let now = self.now();
-        let rules = self.0.rules.load_full();
-        let gates = self.0.gates.all().into_iter().filter_map(|(name, gate)| {
+        let rules = self.inner.rules.load_full();
+
+        let mut gates = Vec::new();
+        for (name, gate) in self.inner.gates.all() {
+            if gates.len() == Self::MAX_LISTED {
+                break;
+            }
+
             let gate = gate.lock();
-            let is_idle = gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0);
-            (!is_idle || gate.rejected_by_breaker > 0 || gate.rejected_by_bulkhead > 0)
-                .then(|| gate.view(name, now))
-        });
+            let has_rejected = gate.rejected_by_breaker > 0 || gate.rejected_by_bulkhead > 0;
+            if has_rejected || !gate.is_idle(now) {
+                gates.push(gate.view(name, now));
+            }
+        }
+
         GuardView {
             concurrency: rules.bulkhead.concurrency,
             queue: rules.bulkhead.queue,
-            gates: gates.take(Self::MAX_LISTED).collect(),
+            gates,
             rates: self.rates(now, &rules.rates),
         }
     }
 
     pub(super) fn now(&self) -> Instant {
-        self.0.clock.at(tokio::time::Instant::now())
+        self.inner.clock.at(tokio::time::Instant::now())
     }
 
     pub(super) fn parties(&self) -> u32 {
-        self.0.parties.load(Ordering::Relaxed)
+        self.inner.parties.load(Ordering::Relaxed)
     }
 
     pub(super) fn limiter(&self) -> MutexGuard<'_, Limiter> {
-        self.0.limiter.lock()
+        self.inner.limiter.lock()
     }
 }
 
 impl Gate {
+    /// Takes a call through the circuit breaker and into the bulkhead, or counts its rejection.
+    fn enter(
+        &mut self,
+        name: &Name,
+        now: Instant,
+        breaker_rule: &BreakerRule,
+        bulkhead_rule: &BulkheadRule,
+    ) -> Result<GateEntry, GuardError> {
+        let (pass, breaker_change) = match self.breaker.admit(now, breaker_rule) {
+            Ok(admitted) => admitted,
+            Err(open_period) => {
+                self.rejected_by_breaker += 1;
+                return Err(breaker_error(name, open_period, now));
+            }
+        };
+
+        // The channel is created only if the call has to wait.
+        let mut admission = None;
+        let entry = self.bulkhead.enter(bulkhead_rule, || {
+            let (sender, receiver) = oneshot::channel();
+            admission = Some(receiver);
+            sender
+        });
+
+        let place = match entry {
+            Ok(BulkheadEntry::Runs) => BulkheadPlace::Running,
+            Ok(BulkheadEntry::Waits(ticket)) => BulkheadPlace::Queued(ticket),
+            Err(full) => {
+                self.rejected_by_bulkhead += 1;
+                // The call is not made, so its pass is returned without a result. If the call was a
+                // probe of the circuit breaker, a later call takes its place.
+                self.breaker.record_result(now, breaker_rule, pass, CallResult::Inconclusive);
+                return Err(bulkhead_error(name, full, bulkhead_rule, Duration::ZERO));
+            }
+        };
+
+        Ok(GateEntry { pass, breaker_change, place, admission })
+    }
+
     fn view(&self, name: Name, now: Instant) -> GateView {
         let (succeeded, failed) = self.breaker.counts(now);
         let (running, queued) = self.bulkhead.counts();
+
         let breaker = match self.breaker.phase(now) {
             BreakerState::Closed => BreakerPhase::Closed,
             BreakerState::Open(OpenPeriod { by, since, until }) => BreakerPhase::Open {
@@ -334,6 +403,7 @@ impl Gate {
                 BreakerPhase::HalfOpen { by, elapsed_ms: millis(now.since(since)) }
             }
         };
+
         let Self { rejected_by_breaker, rejected_by_bulkhead, .. } = *self;
         GateView {
             name,

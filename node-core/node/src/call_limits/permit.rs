@@ -1,4 +1,8 @@
 //! Permits for admitted calls.
+//!
+//! A permit owns what a call has taken: its place in the agent's bulkhead, its *pass* from the
+//! circuit breaker, against which the result is reported, and its tokens from the rate limits. The
+//! caller holds the permit for the duration of the call, and then calls `finish`.
 
 use covey_cluster_logic::call_limits::{
     BreakerChange, BulkheadFull, CallPass, CallResult, OpenPeriod, QueueTicket,
@@ -52,6 +56,7 @@ impl Permit {
     /// rejected, unless it got a slot in the meantime.
     pub(super) fn end_wait(&mut self, was_admitted: bool) -> Result<(), BulkheadFull> {
         let BulkheadPlace::Queued(ticket) = self.place else { return Ok(()) };
+
         let mut gate = self.gate.lock();
         if !was_admitted && gate.bulkhead.cancel(ticket) {
             self.place = BulkheadPlace::None;
@@ -59,6 +64,7 @@ impl Permit {
             let (running, queued) = gate.bulkhead.counts();
             return Err(BulkheadFull { running, queued });
         }
+
         self.place = BulkheadPlace::Running;
         Ok(())
     }
@@ -67,7 +73,12 @@ impl Permit {
     pub(super) fn recheck(&self) -> Result<(), OpenPeriod> {
         let mut gate = self.gate.lock();
         let Some(pass) = self.pass else { return Ok(()) };
-        gate.breaker.recheck(pass).inspect_err(|_opened| gate.rejected_by_breaker += 1)
+
+        let result = gate.breaker.recheck(pass);
+        if result.is_err() {
+            gate.rejected_by_breaker += 1;
+        }
+        result
     }
 
     /// Reports the outcome of a call that ended at `now`. Returns the new state of the circuit
@@ -80,13 +91,16 @@ impl Permit {
         if !outcome.ran {
             self.guard.return_tokens(&self.tokens);
         }
-        let now = self.guard.0.clock.at(now);
+
+        let now = self.guard.inner.clock.at(now);
         self.end(outcome.result, now)
     }
 
+    /// Leaves the bulkhead, and reports `result` to the circuit breaker.
     fn end(&mut self, result: CallResult, now: Instant) -> Option<BreakerChange> {
-        let rules = self.guard.0.rules.load();
+        let rules = self.guard.inner.rules.load();
         let mut gate = self.gate.lock();
+
         let holds_slot = match std::mem::replace(&mut self.place, BulkheadPlace::None) {
             BulkheadPlace::Running => true,
             // The call may have been admitted at the moment it gave up.
@@ -97,6 +111,7 @@ impl Permit {
             gate.bulkhead.leave();
             gate.advance(&rules.bulkhead);
         }
+
         let pass = self.pass.take()?;
         gate.breaker.record_result(now, &rules.breaker, pass, result)
     }

@@ -1,4 +1,9 @@
 //! Enforcement of rate limits.
+//!
+//! Each rule has a token bucket, either one for all callers or one for each *actor*, the caller by
+//! name. An operation takes a token from every rule that matches it, or from none. For a
+//! cluster-wide rule, the node gets its tokens from the Raft group in short-lived *grants*, so that
+//! most calls need no round trip.
 
 use covey_cluster_logic::call_limits::{
     CallerCounters, GuardError, Limiter, QuotaRequest, RateLimited, RateReset, RateRule, RateRules,
@@ -9,11 +14,21 @@ use tokio::time::timeout_at;
 
 use super::{Guard, machine::millis};
 
-/// Tokens taken from rate limits: each rule, with the actor if counted per actor.
+/// Tokens that a call has taken, so that they can be returned if the call does not run.
 #[derive(Debug, Default)]
-pub(super) struct TakenTokens(Vec<(RateRule, Option<Name>)>);
+pub(super) struct TakenTokens {
+    tokens: Vec<TakenToken>,
+}
 
-/// Actor of requests without one.
+/// Identifies the bucket from which a token was taken.
+#[derive(Debug)]
+struct TakenToken {
+    rule: RateRule,
+    /// `None` if all actors share the bucket.
+    actor: Option<Name>,
+}
+
+/// Name under which requests without an actor are counted.
 const ANONYMOUS_ACTOR: &str = "operator";
 
 impl Guard {
@@ -27,42 +42,52 @@ impl Guard {
         actor: Option<&Name>,
         operation: &str,
     ) -> Result<(), GuardError> {
-        if self.0.rules.load().rates.is_empty() {
+        if self.inner.rules.load().rates.is_empty() {
             return Ok(());
         }
+
         // A quota request ends within the lifetime of a grant.
         let deadline = tokio::time::Instant::now() + 2 * Limiter::TOKEN_GRANT_TTL;
-        self.take_tokens(actor, operation, deadline).await.map(drop)
+        self.take_tokens(actor, operation, deadline).await?;
+        Ok(())
     }
 
+    /// Takes a token from each rule that matches `operation`. If a rule refuses, the tokens of the
+    /// earlier rules are returned.
     pub(super) async fn take_tokens(
         &self,
         actor: Option<&Name>,
         operation: &str,
         deadline: tokio::time::Instant,
     ) -> Result<TakenTokens, GuardError> {
-        let rules = self.0.rules.load_full();
+        let rules = self.inner.rules.load_full();
         let actor = actor.cloned().or_else(|| Name::new(ANONYMOUS_ACTOR).ok());
+
         let mut taken_tokens = TakenTokens::default();
         for rule in rules.rates.matching(operation) {
-            let bucket_actor = actor.clone().filter(|_| rule.share == RateSharing::Each);
-            match self.take_one(rule, bucket_actor.as_ref(), deadline).await {
-                Ok(()) => taken_tokens.0.push((rule.clone(), bucket_actor)),
-                Err(RateLimited { retry, shortage }) => {
-                    self.return_tokens(&taken_tokens);
-                    let operation = rule.operation.clone();
-                    let actor =
-                        actor.map_or_else(|| ANONYMOUS_ACTOR.to_owned(), |actor| actor.to_string());
-                    let retry_ms = millis(retry);
-                    let error = GuardError::Rate { actor, operation, retry_ms, shortage };
-                    tracing::debug!(refused = %error, "call refused by a rate limit");
-                    return Err(error);
-                }
+            let bucket_actor = if rule.share == RateSharing::Each { actor.as_ref() } else { None };
+
+            if let Err(limited) = self.take_one(rule, bucket_actor, deadline).await {
+                self.return_tokens(&taken_tokens);
+
+                let error = GuardError::Rate {
+                    actor: actor.as_ref().map_or(ANONYMOUS_ACTOR, Name::as_str).to_owned(),
+                    operation: rule.operation.clone(),
+                    retry_ms: millis(limited.retry),
+                    shortage: limited.shortage,
+                };
+                tracing::debug!(refused = %error, "call refused by a rate limit");
+                return Err(error);
             }
+
+            let token = TakenToken { rule: rule.clone(), actor: bucket_actor.cloned() };
+            taken_tokens.tokens.push(token);
         }
+
         Ok(taken_tokens)
     }
 
+    /// Takes one token from `rule`, and waits for a grant until `deadline` if necessary.
     async fn take_one(
         &self,
         rule: &RateRule,
@@ -70,17 +95,20 @@ impl Guard {
         deadline: tokio::time::Instant,
     ) -> Result<(), RateLimited> {
         loop {
-            let mut quota_response = std::pin::pin!(self.0.quota_answered.notified());
+            let mut quota_response = std::pin::pin!(self.inner.quota_answered.notified());
             // Registers before the check, so that no completed request is missed.
             quota_response.as_mut().enable();
+
             let now = self.now();
             let decision = self.limiter().take(now, rule, actor, self.parties());
             match decision {
                 TokenDecision::Passed => return Ok(()),
                 TokenDecision::Limited(limited) => return Err(limited),
                 TokenDecision::Draw(draw) => self.request_tokens(now, rule, actor, draw),
+                // Another call has already requested a grant.
                 TokenDecision::Wait => {}
             }
+
             if timeout_at(deadline, quota_response).await.is_err() {
                 let shortage = Shortage::Majority;
                 return Err(RateLimited { retry: Limiter::TOKEN_GRANT_TTL, shortage });
@@ -100,60 +128,70 @@ impl Guard {
         let guard = self.clone();
         let rule = rule.clone();
         let actor = actor.cloned();
-        self.0.tasks.spawn(async move {
+
+        self.inner.tasks.spawn(async move {
             let key = rate_key(&rule.operation, actor.as_ref());
-            let quota = rule.quota;
-            let request = QuotaRequest { key, quota, want: draw.want, clock: 0 };
-            let grant = guard.0.tokens.request_tokens(request, Limiter::TOKEN_GRANT_TTL).await;
+            let request = QuotaRequest { key, quota: rule.quota, want: draw.want, clock: 0 };
+            let grant = guard.inner.tokens.request_tokens(request, Limiter::TOKEN_GRANT_TTL).await;
+
             guard.limiter().on_grant(guard.now(), requested_at, &rule, actor.as_ref(), grant);
-            guard.0.quota_answered.notify_waiters();
+            guard.inner.quota_answered.notify_waiters();
         });
     }
 
     /// Returns `true` if a rule names exactly this operation.
     pub(crate) fn has_rate(&self, operation: &str) -> bool {
-        self.0.rules.load().rates.iter().any(|rule| rule.operation == operation)
+        self.inner.rules.load().rates.iter().any(|rule| rule.operation == operation)
     }
 
     /// Applies resets of rate limits from the log, up to reset `number`.
     pub(crate) fn reset_rates(&self, resets: &[RateReset], number: u64) {
-        {
-            let mut limiter = self.limiter();
-            resets.iter().for_each(|reset| limiter.reset(reset));
+        let mut limiter = self.limiter();
+        for reset in resets {
+            limiter.reset(reset);
         }
-        self.0.resets.send_replace(number);
+        drop(limiter);
+
+        self.inner.resets.send_replace(number);
     }
 
     /// Waits until this node has applied reset `number`.
     pub(crate) async fn wait_for_reset(&self, number: u64) {
-        let mut resets = self.0.resets.subscribe();
+        let mut resets = self.inner.resets.subscribe();
         // Cannot fail: the guard outlives the wait.
-        drop(resets.wait_for(|applied_number| *applied_number >= number).await);
+        let _ = resets.wait_for(|applied_number| *applied_number >= number).await;
     }
 
+    /// Puts back the tokens of a call that did not run.
     pub(super) fn return_tokens(&self, taken_tokens: &TakenTokens) {
-        if taken_tokens.0.is_empty() {
+        if taken_tokens.tokens.is_empty() {
             return;
         }
+
         let now = self.now();
         let mut limiter = self.limiter();
-        for (rule, actor) in &taken_tokens.0 {
+        for TakenToken { rule, actor } in &taken_tokens.tokens {
             limiter.return_tokens(now, rule, actor.as_ref());
         }
     }
 
+    /// Returns a view of each bucket of each rule.
     pub(super) fn rates(&self, now: Instant, rules: &RateRules) -> Vec<RateView> {
         let limiter = self.limiter();
         let mut views = Vec::new();
+
         for rule in rules.iter() {
             let count_before = views.len();
             for (actor, counters) in limiter.counters(now, rule) {
                 views.push(self.rate_view(rule, actor, Some(counters)));
             }
+
+            // A rule that has no bucket yet is listed all the same.
             if views.len() == count_before {
                 views.push(self.rate_view(rule, None, None));
             }
         }
+
         views.truncate(Self::MAX_LISTED);
         views
     }
@@ -164,13 +202,20 @@ impl Guard {
         actor: Option<&Name>,
         counters: Option<CallerCounters>,
     ) -> RateView {
-        let key = || rate_key(&rule.operation, actor);
         let cluster_quota = match rule.scope {
             RateScope::Node => None,
-            RateScope::Cluster(_) => self.0.tokens.quota_state(&key(), &rule.quota),
+            RateScope::Cluster(_) => {
+                let key = rate_key(&rule.operation, actor);
+                self.inner.tokens.quota_state(&key, &rule.quota)
+            }
         };
-        let has_counters = counters.is_some();
+
+        // A local bucket that nobody has used is full.
+        let is_full = counters.is_none() && rule.scope == RateScope::Node;
         let counters = counters.unwrap_or_default();
+        let remaining = if is_full { rule.quota.burst } else { counters.remaining };
+        let full_in = cluster_quota.map_or(counters.full_in, |quota| quota.full_in);
+
         RateView {
             rule: rule.to_string(),
             operation: rule.operation.clone(),
@@ -178,16 +223,10 @@ impl Guard {
             share: rule.share,
             actor: actor.cloned(),
             burst: rule.quota.burst,
-            remaining: if has_counters || rule.scope != RateScope::Node {
-                counters.remaining
-            } else {
-                rule.quota.burst
-            },
-            cluster_remaining: cluster_quota.map(|cluster_quota| cluster_quota.remaining),
+            remaining,
+            cluster_remaining: cluster_quota.map(|quota| quota.remaining),
             next_ms: millis(counters.next),
-            full_ms: millis(
-                cluster_quota.map_or(counters.full_in, |cluster_quota| cluster_quota.full_in),
-            ),
+            full_ms: millis(full_in),
             admitted: counters.passed,
             rejected: counters.refused,
             no_majority: counters.no_majority,

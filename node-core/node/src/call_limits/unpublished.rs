@@ -1,4 +1,7 @@
 //! State changes of circuit breakers that are not yet published as events.
+//!
+//! A call that changes a breaker does not wait for the event to be stored. It only queues the
+//! change here, and the task in `breaker_events` passes it on to the event loop.
 
 use std::collections::VecDeque;
 
@@ -16,6 +19,7 @@ use super::Guard;
 #[derive(Debug, Default)]
 pub(super) struct UnpublishedChanges {
     transitions: Mutex<VecDeque<(Name, BreakerTransition)>>,
+    /// Wakes the publishing task.
     added: Notify,
 }
 
@@ -45,25 +49,25 @@ impl Guard {
             BreakerChange::Probing { .. } => BreakerTransition::HalfOpen,
             BreakerChange::Closed => BreakerTransition::Closed,
         };
-        self.0.unpublished.push(name, transition);
+        self.inner.unpublished.push(name, transition);
     }
 
     /// Queues an event for a manual reset of the circuit breaker.
     pub(crate) fn queue_reset_event(&self, name: &Name) {
-        self.0.unpublished.push(name, BreakerTransition::Reset);
+        self.inner.unpublished.push(name, BreakerTransition::Reset);
     }
 
     /// Waits for pending changes and returns their events.
     pub(crate) async fn pending_events(&self) -> Vec<(Name, EventKind)> {
-        loop {
-            let transitions = self.0.unpublished.take();
-            if !transitions.is_empty() {
-                let to_event = |(name, to): (Name, BreakerTransition)| {
-                    (name.clone(), EventKind::BreakerChanged { name, to })
-                };
-                return transitions.into_iter().map(to_event).collect();
-            }
-            self.0.unpublished.added.notified().await;
+        let mut transitions = self.inner.unpublished.take();
+        while transitions.is_empty() {
+            self.inner.unpublished.added.notified().await;
+            transitions = self.inner.unpublished.take();
         }
+
+        transitions
+            .into_iter()
+            .map(|(name, to)| (name.clone(), EventKind::BreakerChanged { name, to }))
+            .collect()
     }
 }

@@ -1,4 +1,8 @@
 //! Current access token of the HTTP endpoint, and its replacement.
+//!
+//! Clients on this computer read the token from the node's data folder, and send it with each
+//! request. It can be replaced while the node runs. The token for metrics is derived from it, and
+//! so changes with it.
 
 use std::{
     io,
@@ -37,6 +41,7 @@ pub struct MetricsToken {
 #[derive(Debug)]
 pub(crate) struct CurrentToken {
     token: watch::Sender<Token>,
+    /// Address at which the endpoint listens.
     address: SocketAddr,
     /// Data folder that stores the token. The lock also keeps two replacements apart.
     data_dir: Mutex<Option<PathBuf>>,
@@ -66,7 +71,7 @@ impl CurrentToken {
         let mut token = self.token.subscribe();
         async move {
             // An error means that the endpoint was dropped, which ends its token as well.
-            let _dropped = token.changed().await.is_err();
+            let _ = token.changed().await;
         }
     }
 
@@ -78,6 +83,8 @@ impl CurrentToken {
             PersistedEndpoint::new(self.address.port(), token).write(data_dir)?;
             Endpoint::new(self.address, token).write(data_dir)?;
         }
+
+        // The lock is held until here, so that the accepted token is always the one last written.
         self.token.send_replace(token);
         drop(data_dir);
         Ok(())
@@ -85,13 +92,17 @@ impl CurrentToken {
 }
 
 pub(super) async fn replace(control: &Control, _: ReplaceToken) -> ApiResult<TokenReplaced> {
-    let unavailable = |reason: String| ErrorCode::Unavailable { reason };
     let current = current_token(control)?;
-    let token = Token::new(entropy::bytes().map_err(|error| unavailable(error.to_string()))?);
-    let result = spawn_blocking(move || current.replace(token)).await;
-    result
-        .map_err(|error| unavailable(error.to_string()))?
-        .map_err(|error| ErrorCode::ReadOnly { reason: error.to_string() })?;
+    let bytes =
+        entropy::bytes().map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+    let token = Token::new(bytes);
+
+    match spawn_blocking(move || current.replace(token)).await {
+        Ok(Ok(())) => {}
+        Ok(Err(error)) => return Err(ErrorCode::ReadOnly { reason: error.to_string() }.into()),
+        Err(error) => return Err(ErrorCode::Unavailable { reason: error.to_string() }.into()),
+    }
+
     tracing::info!("access token replaced");
     Ok(TokenReplaced { token: token.reveal() })
 }
@@ -106,6 +117,10 @@ pub(super) async fn metrics_token(
 }
 
 fn current_token(control: &Control) -> ApiResult<Arc<CurrentToken>> {
-    let not_open = || ErrorCode::Unavailable { reason: "the panel is not open yet".to_owned() };
-    Ok(control.token.lock().clone().ok_or_else(not_open)?)
+    let Some(current) = control.token.lock().clone() else {
+        let reason = "the panel is not open yet".to_owned();
+        return Err(ErrorCode::Unavailable { reason }.into());
+    };
+
+    Ok(current)
 }

@@ -1,4 +1,8 @@
-//! Commands about agents.
+//! Commands about agents: starting, stopping, moving and inspecting them.
+//!
+//! The types are the arguments and replies of the commands, and the functions are their handlers,
+//! which the table in `commands` names. A handler that changes something first makes the checks
+//! that need I/O, and then passes a `Command` to the node's state machine.
 
 use std::{sync::Arc, time::Duration};
 
@@ -127,7 +131,7 @@ pub struct AgentLogs {
     pub lines: Option<u32>,
     /// Text that the lines contain, regardless of case; default: all lines.
     pub search: Option<String>,
-    /// Position after the lines; default: the end of the log.
+    /// Only lines before this position are returned; default: the end of the log.
     pub before: Option<LogPosition>,
 }
 
@@ -147,6 +151,7 @@ pub struct LogPage {
 pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<()> {
     let StartAgent { spec, pin, replace, wait_for_quorum_ms } = request;
     spec.check()?;
+
     let replace = replace.unwrap_or(false);
     let wait_ms = wait_for_quorum_ms.unwrap_or(0);
     let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
@@ -156,23 +161,25 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     if replace {
         check_mounts(control, &spec).await?;
     }
+
+    // The files of a program must be on the disk before a specification refers to them.
     control.node.parts.content.sync_program(&spec).await?;
 
     let class = spec.class;
     let command = Command::StartAgent { spec: Box::new(spec), pin, replace };
     loop {
-        let result = try_start(control, class, command.clone()).await;
-        let lacks_quorum = matches!(
-            &result,
-            Err(error) if matches!(error.cause, ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader)
-        );
+        let Err(error) = try_start(control, class, command.clone()).await else { return Ok(()) };
+
+        let lacks_quorum = matches!(error.cause, ErrorCode::NoQuorum { .. } | ErrorCode::NoLeader);
         if !lacks_quorum || Instant::now() >= deadline {
-            return result;
+            return Err(error);
         }
+
         sleep_until(deadline.min(Instant::now() + StartAgent::RETRY_INTERVAL)).await;
     }
 }
 
+/// Makes one attempt to start an agent. An exclusive agent needs a lease, and thus a majority.
 async fn try_start(control: &Control, class: PartitionClass, start: Command) -> ApiResult<()> {
     if class == PartitionClass::Exclusive {
         confirm_majority(control).await?;
@@ -205,23 +212,29 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
     /// Shorter than the time for which a client waits for the response.
     const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(12);
 
+    let RemoveAgent { name, force } = request;
     let deadline = Instant::now() + SNAPSHOT_TIMEOUT;
-    precondition::check(&control.node, Operation::Remove(request.name.clone()), request.force)
-        .await?;
+    precondition::check(&control.node, Operation::Remove(name.clone()), force).await?;
+
+    // The instances are the agent itself, or its replicas.
     let views = control.view_now().await?;
-    let is_agent_or_replica =
-        |agent: &&AgentView| *agent.replica_of.as_ref().unwrap_or(&agent.id) == request.name;
-    let instances: Vec<_> = views.agents.iter().filter(is_agent_or_replica).collect();
+    let instances: Vec<&AgentView> = views
+        .agents
+        .iter()
+        .filter(|agent| *agent.replica_of.as_ref().unwrap_or(&agent.id) == name)
+        .collect();
 
     for agent in &instances {
         close_account(control, &agent.id, agent.owner).await?;
     }
-    control.execute(Command::RemoveAgent { name: request.name }).await?;
+    control.execute(Command::RemoveAgent { name }).await?;
 
-    // A removed agent is in no list, so nobody could see that it is still saving its files.
+    // Reply only after the last snapshots: a removed agent is in no list, so the user could not see
+    // that it is still saving its files.
     for agent in instances {
         await_last_snapshot(control, &agent.id, deadline).await?;
     }
+
     Ok(())
 }
 
@@ -231,24 +244,27 @@ async fn await_last_snapshot(control: &Control, name: &Name, deadline: Instant) 
 
     while Instant::now() < deadline {
         let name = name.clone();
-        if !control.node.read(move |node| node.has_open_folder(&name)).await? {
+        let is_open = control.node.read(move |node| node.has_open_folder(&name)).await?;
+        if !is_open {
             break;
         }
         sleep(CHECK_INTERVAL).await;
     }
+
     Ok(())
 }
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
-    if let Some(node) = request.to {
-        check_unreserved(control, &request.name, Some(node), &Placement::default()).await?;
-        precondition::check(&control.node, Operation::Move(request.name.clone()), request.force)
-            .await?;
-        check_target(control, request.name.clone(), node).await?;
-        let pin = Operation::Pin(request.name.clone(), node);
-        precondition::check(&control.node, pin, request.force).await?;
+    let MoveAgent { name, to, force } = request;
+
+    if let Some(node) = to {
+        check_unreserved(control, &name, Some(node), &Placement::default()).await?;
+        precondition::check(&control.node, Operation::Move(name.clone()), force).await?;
+        check_target(control, name.clone(), node).await?;
+        precondition::check(&control.node, Operation::Pin(name.clone(), node), force).await?;
     }
-    control.execute(Command::MoveAgent { name: request.name, to: request.to }).await
+
+    control.execute(Command::MoveAgent { name, to }).await
 }
 
 /// Fails if `node` lacks the program, a folder or an image of an agent. Without a response, the
@@ -259,18 +275,20 @@ async fn check_target(control: &Control, name: Name, node: NodeId) -> ApiResult<
     if reasons.is_empty() {
         return Ok(());
     }
+
     Err(ErrorCode::CannotPlace { name, node, reasons }.into())
 }
 
 pub(super) async fn logs(control: &Control, request: AgentLogs) -> ApiResult<LogPage> {
     let AgentLogs { name, lines, search, before } = request;
-    let lines = up_to("lines", lines.unwrap_or(AgentLogs::DEFAULT_LINES), MAX_LOG_LINES)?;
-    let result = control.node.logs(&name, lines, &LogFilter { search, before }).await;
-    let (lines, silent) = result.map_err(log_error)?;
+    let count = up_to("lines", lines.unwrap_or(AgentLogs::DEFAULT_LINES), MAX_LOG_LINES)?;
+    let filter = LogFilter { search, before };
+
+    let (lines, silent) = control.node.logs(&name, count, &filter).await.map_err(log_error)?;
     Ok(LogPage { lines, silent })
 }
 
-/// Converts the error of reading a log, which unlike a call may be refused to a worker.
+/// Converts the error of reading a log. A refusal here means that the reader's role is too low.
 pub(super) fn log_error(error: AgentCallError) -> ApiError {
     if error == AgentCallError::Refused {
         ErrorCode::Forbidden { required_role: Role::Operator }.into()
@@ -294,8 +312,11 @@ pub(super) async fn preview(control: &Control, request: PreviewAgent) -> ApiResu
 pub(super) async fn spec(control: &Control, request: GetAgentSpec) -> ApiResult<AgentSpec> {
     let GetAgentSpec { name } = request;
     let agent = name.clone();
-    let spec = control.node.read(move |node| node.spec(&agent).cloned()).await?;
-    spec.map(Arc::unwrap_or_clone).ok_or_else(|| ErrorCode::UnknownAgent { name }.into())
+
+    match control.node.read(move |node| node.spec(&agent).cloned()).await? {
+        Some(spec) => Ok(Arc::unwrap_or_clone(spec)),
+        None => Err(ErrorCode::UnknownAgent { name }.into()),
+    }
 }
 
 pub(super) async fn lease(
@@ -321,11 +342,12 @@ pub(super) async fn services(
 
 pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResult<AgentStateText> {
     let query = StateQuery { agent: request.name.clone() };
-    let state = query_host(control, &request.name, &query).await?;
-    state.ok_or_else(|| {
+    let Some(state) = query_host(control, &request.name, &query).await? else {
         let reason = format!("{} exports no state, or is busy", request.name);
-        ErrorCode::Unavailable { reason }.into()
-    })
+        return Err(ErrorCode::Unavailable { reason }.into());
+    };
+
+    Ok(state)
 }
 
 /// Queries the node that runs an agent.
@@ -335,9 +357,13 @@ pub(super) async fn query_host<Q: PeerQuery>(
     query: &Q,
 ) -> ApiResult<Q::Response> {
     let views = control.view_now().await?;
-    let agent = views.agents.iter().find(|agent| agent.id == *name);
-    let agent = agent.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?;
-    let node = agent.node.ok_or_else(|| ErrorCode::NotRunning { name: name.clone() })?;
+    let Some(agent) = views.agents.iter().find(|agent| agent.id == *name) else {
+        return Err(ErrorCode::UnknownAgent { name: name.clone() }.into());
+    };
+    let Some(node) = agent.node else {
+        return Err(ErrorCode::NotRunning { name: name.clone() }.into());
+    };
+
     control.node.parts.rpc.query(node, query).await.ok_or_else(no_response_error)
 }
 

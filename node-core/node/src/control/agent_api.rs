@@ -1,4 +1,9 @@
-//! Agent API: the commands of the table that agents of this node may execute.
+//! Agent API: what the agents of this node, and the host that runs them, can ask of the node.
+//!
+//! The host in `covey_runner` knows the node only through the trait `NodeApi`, which is implemented
+//! here. Requests of agents go to the same table of commands as requests of people, but with the
+//! agent as the caller. The other methods supply what the host needs to run an agent, such as its
+//! secrets and its files.
 
 mod people;
 
@@ -56,8 +61,11 @@ impl NodeApi for AgentApi {
     fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>> {
         Box::pin(async move {
             let Some(user) = self.user.get() else { return Vec::new() };
-            let query = move |node: &Node| node.stopped_services(&stack);
-            user.messages().request_queue().read(query).await.unwrap_or_default()
+            let requests = user.messages().request_queue();
+            requests
+                .read(move |node: &Node| node.stopped_services(&stack))
+                .await
+                .unwrap_or_default()
         })
     }
 
@@ -74,14 +82,7 @@ impl NodeApi for AgentApi {
         sources: Vec<NodeId>,
     ) -> BoxFuture<'_, Result<(), FetchError>> {
         Box::pin(async move {
-            let result = self.content.fetch(tree, &sources).await;
-            result.map_err(|error| match &error {
-                ContentFetchError::Store(cause) if cause.is_full() => {
-                    FetchError::Full(error.to_string())
-                }
-                ContentFetchError::Store(_) => FetchError::Store(error.to_string()),
-                ContentFetchError::NoHolder(_) => FetchError::Unavailable(error.to_string()),
-            })
+            self.content.fetch(tree, &sources).await.map_err(|error| fetch_error(&error))
         })
     }
 
@@ -97,7 +98,10 @@ impl NodeApi for AgentApi {
     }
 
     fn sign_in(&self, agent: Name) -> BoxFuture<'_, Option<SecretValue>> {
-        Box::pin(async move { people::sign_in(self.user.get()?, &agent).await.ok()? })
+        Box::pin(async move {
+            let user = self.user.get()?;
+            people::sign_in(user, &agent).await.ok()?
+        })
     }
 
     fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>> {
@@ -122,14 +126,19 @@ impl AgentApi {
         self.content.restore(tree, &[], folder).await.map_err(|error| error.to_string())
     }
 
+    /// Decrypts the secrets that an agent gets; fails if any of them is missing.
     async fn open_secrets(&self, names: Vec<SecretName>) -> Result<AgentSecrets, String> {
         let user = self.user.get().ok_or("the node is starting")?;
-        let open = move |node: &Node| node.open_secrets(&names);
-        let result = user.messages().request_queue().read(open).await;
-        let result = result.map_err(|error| error.to_string())?;
-        result.map_err(|missing| missing.to_string())
+        let requests = user.messages().request_queue();
+
+        match requests.read(move |node: &Node| node.open_secrets(&names)).await {
+            Ok(Ok(secrets)) => Ok(secrets),
+            Ok(Err(missing)) => Err(missing.to_string()),
+            Err(error) => Err(error.to_string()),
+        }
     }
 
+    /// Executes the command `method` on behalf of an agent. `params` are its arguments as JSON.
     async fn handle_request(
         &self,
         agent: AgentIdentity,
@@ -139,12 +148,15 @@ impl AgentApi {
     ) -> NodeApiResult {
         // A request of an agent counts against the rate limits for the agent's name and those for
         // all callers.
-        let admission = self.guard.admit(Some(&agent.name), method).await;
-        admission.map_err(|refusal| node_api_error(&refusal.into()))?;
+        if let Err(refusal) = self.guard.admit(Some(&agent.name), method).await {
+            return Err(node_api_error(&refusal.into()));
+        }
         let Some(user) = self.user.get() else { return Err(NodeApiError::unknown(method)) };
+
         let params = if params.is_empty() { b"{}" } else { params };
         let arguments = serde_json::from_slice(params)
             .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
+
         let caller = Caller { trace, ..user.for_agent(agent) };
         match commands::dispatch_for(&caller, method, arguments).await {
             Ok(Some(reply)) => Ok(reply.to_string().into()),
@@ -154,9 +166,21 @@ impl AgentApi {
     }
 }
 
+/// Converts the error of a download to the form that the host understands.
+fn fetch_error(error: &ContentFetchError) -> FetchError {
+    let message = error.to_string();
+    match error {
+        ContentFetchError::Store(cause) if cause.is_full() => FetchError::Full(message),
+        ContentFetchError::Store(_) => FetchError::Store(message),
+        ContentFetchError::NoHolder(_) => FetchError::Unavailable(message),
+    }
+}
+
+/// Converts the error of a command for an agent, which gets the original error as `data`.
 fn node_api_error(error: &ApiError) -> NodeApiError {
     let message = error.to_string();
     let data = super::to_json(error).to_string().into();
+
     if matches!(error.cause, ErrorCode::BadArguments { .. }) {
         return NodeApiError { data, ..NodeApiError::invalid_params(&message) };
     }

@@ -1,4 +1,8 @@
 //! Command that prepares the files of a program for its specification.
+//!
+//! A client calls it before it starts the agent. The files are combined into a *tree*, a folder in
+//! the content store. A small tree is returned as files to put into the specification; for a large
+//! tree, the specification holds only the id.
 
 use std::time::Duration;
 
@@ -48,26 +52,32 @@ pub(super) async fn pack(control: &Control, request: PackAgentFiles) -> ApiResul
     for PackedPath { path, name } in paths {
         sources.push((local_folder(&path)?, name));
     }
+
     let content = &control.node.parts.content;
     let guard = content.store().guard();
     if let Some(tree) = tree {
         content.fetch(tree, &[]).await?;
     }
-    let work = content.run(move |store| {
-        let mut id = store.add_files(tree, &files)?;
-        for (path, name) in &sources {
-            id = store.add_path(id, path, name)?;
-        }
-        Ok((id, store.spec_files(id)?))
-    });
-    let (id, small_files) = work.await?;
+
+    let (id, small_files) = content
+        .run(move |store| {
+            let mut id = store.add_files(tree, &files)?;
+            for (path, name) in &sources {
+                id = store.add_path(id, path, name)?;
+            }
+            Ok((id, store.spec_files(id)?))
+        })
+        .await?;
     if let Some(files) = small_files {
         return Ok(PackedFiles { files, tree: None });
     }
+
+    // No agent refers to the tree yet, so only the guard keeps it from being evicted.
     content.provide(id);
     control.node.parts.tasks.spawn(async move {
         sleep(UNOWNED_TTL).await;
         drop(guard);
     });
+
     Ok(PackedFiles { files: Vec::new(), tree: Some(id) })
 }

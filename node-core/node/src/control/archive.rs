@@ -1,4 +1,7 @@
 //! Commands about joining another cluster, and archives of former clusters.
+//!
+//! Two Raft logs cannot be merged. A node that joins another cluster therefore saves its old state
+//! in an archive, which the user can later replay into the new cluster.
 
 use covey_types::Wall;
 use serde::{Deserialize, Serialize};

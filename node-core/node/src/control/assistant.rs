@@ -1,4 +1,7 @@
-//! Commands about the keys of assistants that connect by HTTP. A key is valid on its node alone.
+//! Commands about the keys of assistants that connect by HTTP.
+//!
+//! An assistant is an AI client that uses the cluster's tools through the Model Context Protocol at
+//! `/mcp`. Its key is stored in a file of the node, and is valid only on that node.
 
 use covey_types::{Name, Wall};
 use serde::{Deserialize, Serialize};
@@ -55,9 +58,13 @@ pub(super) async fn keys(
     control: &Control,
     _: ListAssistantKeys,
 ) -> ApiResult<Vec<AssistantKeyView>> {
-    let view =
-        |McpKey { name, scope, created, .. }: McpKey| AssistantKeyView { name, scope, created };
-    Ok(with_keys(control, McpKeys::list).await?.into_iter().map(view).collect())
+    let keys = with_keys(control, McpKeys::list).await?;
+
+    let mut views = Vec::new();
+    for McpKey { name, scope, created, .. } in keys {
+        views.push(AssistantKeyView { name, scope, created });
+    }
+    Ok(views)
 }
 
 pub(super) async fn add_key(
@@ -66,14 +73,17 @@ pub(super) async fn add_key(
 ) -> ApiResult<NewAssistantKey> {
     let AddAssistantKey { name, scope } = request;
     scope.check().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
-    Ok(NewAssistantKey { key: with_keys(control, move |keys| keys.add(name, scope)).await? })
+
+    let key = with_keys(control, move |keys| keys.add(name, scope)).await?;
+    Ok(NewAssistantKey { key })
 }
 
 pub(super) async fn replace_key(
     control: &Control,
     request: ReplaceAssistantKey,
 ) -> ApiResult<NewAssistantKey> {
-    Ok(NewAssistantKey { key: with_keys(control, move |keys| keys.replace(&request.name)).await? })
+    let key = with_keys(control, move |keys| keys.replace(&request.name)).await?;
+    Ok(NewAssistantKey { key })
 }
 
 pub(super) async fn revoke_key(control: &Control, request: RevokeAssistantKey) -> ApiResult<()> {

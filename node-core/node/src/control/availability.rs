@@ -1,6 +1,9 @@
 //! Command that reports the availability of agents.
+//!
+//! The handler only selects the agents and the time span. `observe::availability` records the
+//! history, and computes the report from it.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_node_logic::{
     Node,
@@ -21,9 +24,10 @@ use crate::observe::availability::{MAX_SPAN, ReportScope, ReportedAgent};
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct GetAvailability {
-    /// Agent to report in detail; a replica stands for its service. By default all agents, in brief.
+    /// Agent to report in detail; a replica stands for its service. By default, all agents are
+    /// reported in brief.
     pub name: Option<Name>,
-    /// Range of the strip and the outages, in seconds before now; at most and by default 30 days.
+    /// Time span that the report covers, in seconds before now; at most and by default 30 days.
     pub span_s: Option<u64>,
 }
 
@@ -38,31 +42,41 @@ pub(super) async fn report(
 
     let name = request.name.clone();
     let scope = control.node.read(move |node: &Node| scope(node, name.as_ref(), span)).await?;
-    if let Some(name) = request.name.filter(|_| scope.agents.is_empty()) {
+    if scope.agents.is_empty()
+        && let Some(name) = request.name
+    {
         return Err(ErrorCode::UnknownAgent { name }.into());
     }
 
     Ok(control.node.parts.availability.report(&scope).await)
 }
 
+/// Collects what the report needs from the node's state, for the agent `name` or for all agents.
 fn scope(node: &Node, name: Option<&Name>, span: Duration) -> ReportScope {
-    let reported = |spec: &Arc<AgentSpec>| ReportedAgent {
+    let mut agents = Vec::new();
+    match name {
+        Some(name) => agents.extend(node.spec(name).map(|spec| reported_agent(spec))),
+        None => agents.extend(node.specs().map(|spec| reported_agent(spec))),
+    }
+
+    // An outage may involve a former member, whose name is known only from the shared values.
+    let mut node_names = BTreeMap::new();
+    for entry in node.shared().iter() {
+        if let (SharedKey::NodeName(id), SharedValue::NodeName(node_name)) = entry {
+            node_names.insert(*id, node_name.clone());
+        }
+    }
+    for member in node.nodes() {
+        node_names.insert(member.id, member.name);
+    }
+
+    ReportScope { agents, span, is_detailed: name.is_some(), node_names }
+}
+
+fn reported_agent(spec: &AgentSpec) -> ReportedAgent {
+    ReportedAgent {
         name: spec.name.clone(),
         instances: spec.instances().collect(),
         has_data: spec.data.is_some(),
-    };
-    let agents = match name {
-        Some(name) => node.spec(name).into_iter().map(reported).collect(),
-        None => node.specs().map(reported).collect(),
-    };
-
-    // The stored names include those of former members.
-    let stored_names = node.shared().iter().filter_map(|entry| match entry {
-        (SharedKey::NodeName(id), SharedValue::NodeName(name)) => Some((*id, name.clone())),
-        _ => None,
-    });
-    let current_names = node.nodes().into_iter().map(|member| (member.id, member.name));
-    let node_names = stored_names.chain(current_names).collect();
-
-    ReportScope { agents, span, is_detailed: name.is_some(), node_names }
+    }
 }

@@ -1,5 +1,7 @@
-//! Generates the TypeScript bindings of the control interface, as one file that is committed to the
-//! repository.
+//! Generates the TypeScript bindings of the control interface.
+//!
+//! The panel imports the types of all commands and topics from a single file. `covey bindings`
+//! prints that file, and the result is committed to the repository.
 
 use std::{
     any::TypeId,
@@ -17,7 +19,7 @@ use covey_types::{
 };
 use ts_rs::{Config, TS, TypeVisitor};
 
-use super::{ApiError, COMMANDS, CommandEntry, Frame, commands};
+use super::{ApiError, COMMANDS, CommandEntry, Frame, command::CommandSignature, commands};
 use crate::base::json::to_json;
 
 /// Path of the generated file in the repository.
@@ -26,51 +28,45 @@ pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
 /// Command that generates the file.
 pub const GENERATE: &str = "cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts";
 
-/// Topics in TypeScript: name, parameters, row.
-const TOPICS: [(&str, &str, &str); 8] = [
-    ("status", "Nothing", "StatusView"),
-    ("nodes", "Nothing", "NodeView"),
-    ("agents", "Nothing", "AgentView"),
-    ("pairing", "Nothing", "PairingView"),
-    ("events", "Nothing", "EventView"),
-    ("logs", "{ name: string }", "LogLine"),
-    ("names", "{ prefix?: string }", "ChangeView"),
-    ("settings", "{ after?: number | null }", "SettingsVersionView"),
+/// Name of a topic, with the TypeScript types of its parameters and its rows.
+struct TopicSignature {
+    name: &'static str,
+    params: &'static str,
+    row: &'static str,
+}
+
+const TOPICS: [TopicSignature; 8] = [
+    TopicSignature { name: "status", params: "Nothing", row: "StatusView" },
+    TopicSignature { name: "nodes", params: "Nothing", row: "NodeView" },
+    TopicSignature { name: "agents", params: "Nothing", row: "AgentView" },
+    TopicSignature { name: "pairing", params: "Nothing", row: "PairingView" },
+    TopicSignature { name: "events", params: "Nothing", row: "EventView" },
+    TopicSignature { name: "logs", params: "{ name: string }", row: "LogLine" },
+    TopicSignature { name: "names", params: "{ prefix?: string }", row: "ChangeView" },
+    TopicSignature {
+        name: "settings",
+        params: "{ after?: number | null }",
+        row: "SettingsVersionView",
+    },
 ];
 
 /// Returns the content of the file.
 #[must_use]
 pub fn generate() -> String {
     let config = Config::new().with_large_int("number");
-    let mut types = Types {
-        config: &config,
-        declarations_by_name: BTreeMap::new(),
-        seen_std_types: BTreeSet::new(),
-    };
-    commands::visit_types(&mut types);
-    types.visit::<AgentSpec>();
-    types.visit::<Frame>();
-    types.visit::<ApiError>();
-    types.visit::<CommandEntry>();
-    types.visit::<StatusView>();
-    types.visit::<NodeView>();
-    types.visit::<AgentView>();
-    types.visit::<PairingView>();
-    types.visit::<EventRecord>();
-    types.visit::<EventKind>();
-    types.visit::<Repeats>();
-    types.visit::<LogLine>();
-    types.visit::<ChangeView>();
+    let declarations = type_declarations(&config);
 
-    let declarations: Vec<String> = types.declarations_by_name.into_values().collect();
-    let command =
-        |(name, arguments, reply)| format!("  {name:?}: {{ args: {arguments}; reply: {reply} }};");
-    let commands: Vec<String> = commands::signatures(&config).into_iter().map(command).collect();
-    let topics = TOPICS.map(|(name, params, row)| {
+    let mut commands = Vec::new();
+    for CommandSignature { name, arguments, reply } in commands::signatures(&config) {
+        commands.push(format!("  {name:?}: {{ args: {arguments}; reply: {reply} }};"));
+    }
+
+    let topics = TOPICS.map(|TopicSignature { name, params, row }| {
         format!("  {name}: {{ params: {params}; row: {row} & {{ id: string }} }};")
     });
     let table: Vec<String> =
         COMMANDS.iter().map(|entry| format!("  {},", to_json(entry))).collect();
+
     format!(
         "// Generated from the list of commands in node-core/node/src/control. Do not edit; run
 // {GENERATE}
@@ -105,6 +101,30 @@ export const COMMANDS = [
     )
 }
 
+/// Returns the declaration of every type that the panel needs, ordered by name.
+fn type_declarations(config: &Config) -> Vec<String> {
+    let mut types =
+        Types { config, declarations_by_name: BTreeMap::new(), seen_std_types: BTreeSet::new() };
+    commands::visit_types(&mut types);
+
+    // The panel needs these types whether or not a command refers to them.
+    types.visit::<AgentSpec>();
+    types.visit::<Frame>();
+    types.visit::<ApiError>();
+    types.visit::<CommandEntry>();
+    types.visit::<StatusView>();
+    types.visit::<NodeView>();
+    types.visit::<AgentView>();
+    types.visit::<PairingView>();
+    types.visit::<EventRecord>();
+    types.visit::<EventKind>();
+    types.visit::<Repeats>();
+    types.visit::<LogLine>();
+    types.visit::<ChangeView>();
+
+    types.declarations_by_name.into_values().collect()
+}
+
 /// Collects the declaration of every visited type once, by name.
 struct Types<'a> {
     config: &'a Config,
@@ -124,13 +144,16 @@ impl TypeVisitor for Types<'_> {
             }
             return;
         }
+
         let name = T::ident(self.config);
         if self.declarations_by_name.contains_key(&name) {
             return;
         }
+
         let docs = T::docs().unwrap_or_default();
         let declaration = format!("{docs}export {}", T::decl(self.config));
         self.declarations_by_name.insert(name, declaration);
+
         T::visit_dependencies(self);
         T::visit_generics(self);
     }

@@ -1,4 +1,7 @@
 //! Commands about circuit breakers, bulkheads and rate limits.
+//!
+//! The *guard* is the part of the node that enforces these limits. Besides the commands that show
+//! and reset the limits, this module has `admit`, which applies the rate limits to other commands.
 
 use covey_cluster_logic::call_limits::{GuardView, RateReset};
 use covey_types::Name;
@@ -46,6 +49,7 @@ pub(super) async fn admit(control: &Control, command: &str, actor: Option<Name>)
     if UNLIMITED_PREFIXES.iter().any(|prefix| command.starts_with(prefix)) {
         return Ok(());
     }
+
     Ok(control.node.parts.rpc.guard().admit(actor.as_ref(), command).await?)
 }
 
@@ -54,7 +58,8 @@ pub(super) async fn get(control: &Control, _: GetGuard) -> ApiResult<GuardView> 
 }
 
 pub(super) async fn reset(control: &Control, request: ResetGuard) -> ApiResult<GuardReset> {
-    Ok(GuardReset { closed: control.node.parts.rpc.reset_breakers(request.name.as_ref()) })
+    let closed = control.node.parts.rpc.reset_breakers(request.name.as_ref());
+    Ok(GuardReset { closed })
 }
 
 pub(super) async fn reset_rate(control: &Control, request: ResetRate) -> ApiResult<()> {
@@ -62,5 +67,6 @@ pub(super) async fn reset_rate(control: &Control, request: ResetRate) -> ApiResu
     if !control.node.parts.rpc.guard().has_rate(&operation) {
         return Err(ErrorCode::bad_value("operation", operation).into());
     }
+
     Ok(control.node.reset_rate(RateReset { operation, actor }).await?)
 }

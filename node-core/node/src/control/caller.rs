@@ -1,4 +1,8 @@
 //! Identity on whose behalf a command runs: the user of this node, an agent, or a job.
+//!
+//! An agent can send a request in two ways: by writing it to its standard output, or by calling the
+//! control interface with its access token, as a job does too. A *program* is an agent or job that
+//! has shown such a token. Handlers that take a `Caller` serve people and programs alike.
 
 use std::sync::Arc;
 
@@ -17,16 +21,20 @@ use crate::{
     work::messages::Messages,
 };
 
-/// User of this node, or an agent or job that runs here, with the clients for the commands that all
-/// may execute. Cheap to clone, and does not keep the node running.
+/// Sender of a request: the user of this node, or an agent or job that runs here.
+///
+/// It also holds the clients that the handlers need. It is cheap to clone and, unlike `Control`,
+/// does not keep the node running.
 #[derive(Clone, Debug)]
 pub(crate) struct Caller {
+    /// Party for which the caller trades on the market: an agent, or the owner of the node.
     pub(super) party: TradingParty,
     /// Program whose access token the request carries; `None` for the user, and for a request on the
     /// standard output of an agent.
     pub(crate) program: Option<ProgramIdentity>,
     /// Paired device from which the user sends the request.
     pub(super) device: Option<Name>,
+    /// Access to locks, counters, variables and the other coordination primitives.
     pub(crate) primitives: ScopedPrimitives,
     pub(super) market: Market,
     pub(super) session_client: SessionClient,
@@ -74,15 +82,17 @@ impl Caller {
 
     /// Returns the name of the agent or job; `None` for the user of the node.
     pub(super) fn name(&self) -> Option<Name> {
-        let agent = self.agent().map(|agent| agent.name.clone());
-        agent.or_else(|| self.job().map(|job| Name::from_job(job.id)))
+        match self.agent() {
+            Some(agent) => Some(agent.name.clone()),
+            None => self.job().map(|job| Name::from_job(job.id)),
+        }
     }
 
     /// Returns the job; `None` for an agent, and for the user of the node.
     pub(crate) fn job(&self) -> Option<&JobIdentity> {
         match &self.program {
             Some(ProgramIdentity::Job(job)) => Some(job),
-            Some(ProgramIdentity::Agent(_)) | None => None,
+            _ => None,
         }
     }
 
@@ -101,14 +111,14 @@ impl Caller {
     ///
     /// [`ErrorCode::BadArguments`] if an agent or job states another name.
     pub(super) fn acting_name(&self, requested_name: Option<Name>) -> ApiResult<Option<Name>> {
-        match (self.name(), requested_name) {
-            (None, requested_name) => Ok(requested_name),
-            (Some(name), Some(requested_name)) if requested_name != name => {
-                let reason = format!("a program acts under its own name, {name}");
-                Err(ErrorCode::BadArguments { reason }.into())
-            }
-            (Some(name), _) => Ok(Some(name)),
+        let Some(name) = self.name() else { return Ok(requested_name) };
+
+        if requested_name.is_some_and(|requested| requested != name) {
+            let reason = format!("a program acts under its own name, {name}");
+            return Err(ErrorCode::BadArguments { reason }.into());
         }
+
+        Ok(Some(name))
     }
 
     /// Returns the session that holds a lease or waits at a barrier; `None` for a new session.
@@ -135,11 +145,17 @@ impl Caller {
         if let Some(agent) = self.agent() {
             return Ok(agent.clone());
         }
-        let reason = || "state the name of an agent that runs on this node".to_owned();
-        let name = name.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
-        let mut active_agents = self.messages().host().active_agents().into_iter();
-        let identity = active_agents.find(|agent| agent.name == name);
-        identity.ok_or_else(|| ErrorCode::NotRunningHere { name }.into())
+
+        let Some(name) = name else {
+            let reason = "state the name of an agent that runs on this node".to_owned();
+            return Err(ErrorCode::BadArguments { reason }.into());
+        };
+
+        let active_agents = self.messages().host().active_agents();
+        active_agents
+            .into_iter()
+            .find(|agent| agent.name == name)
+            .ok_or_else(|| ErrorCode::NotRunningHere { name }.into())
     }
 
     /// Returns the current views of the node.
@@ -147,7 +163,7 @@ impl Caller {
         Ok(self.messages().request_queue().view_now().await?)
     }
 
-    /// Runs `reader` on the node between two steps.
+    /// Runs `reader` on the node's state machine, between two steps of the event loop.
     pub(super) async fn read<T: Send + 'static>(
         &self,
         reader: impl FnOnce(&Node) -> T + Send + 'static,
@@ -166,6 +182,7 @@ impl Caller {
                 owner.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?
             }
         };
+
         Ok(self.messages().request_queue().command(actor, command).await?)
     }
 

@@ -1,4 +1,7 @@
-//! Command table: wire names, roles, confirmation tiers and typed arguments.
+//! Machinery behind the command list.
+//!
+//! The list itself is in `commands.rs`. The `commands!` macro here turns it into a table of names,
+//! roles and confirmation tiers, and into the functions that dispatch a request to its handler.
 
 use covey_types::{Name, certificate::Role};
 use futures::future::BoxFuture;
@@ -59,6 +62,13 @@ pub(super) enum ProgramAccess {
     Jobs,
     /// Agents and jobs.
     Programs,
+}
+
+/// Wire name of a command, with the TypeScript types of its arguments and its reply.
+pub(super) struct CommandSignature {
+    pub(super) name: &'static str,
+    pub(super) arguments: String,
+    pub(super) reply: String,
 }
 
 /// Generates the table, the dispatch for people and for agents, and the types from one list.
@@ -137,8 +147,12 @@ macro_rules! commands {
         }
 
         /// Returns the name, argument type and reply type of each command in TypeScript.
-        pub(super) fn signatures(config: &Config) -> Vec<(&'static str, String, String)> {
-            vec![$(($name, <$request>::name(config), <$reply>::name(config))),*]
+        pub(super) fn signatures(config: &Config) -> Vec<CommandSignature> {
+            vec![$(CommandSignature {
+                name: $name,
+                arguments: <$request>::name(config),
+                reply: <$reply>::name(config),
+            }),*]
         }
     };
 }
@@ -159,10 +173,14 @@ pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
 ) -> Execution<'a, Value> {
     Box::pin(async move {
         control.authorise(role).await?;
+
+        // Rate limits count a program under its own name, and a person under the stated session.
         let actor = control.caller.name().or_else(|| actor(&arguments));
         let request = read(arguments)?;
         call_limits::admit(control, R::COMMAND, actor).await?;
-        Ok(to_json(&run(control, request).await?))
+
+        let reply = run(control, request).await?;
+        Ok(to_json(&reply))
     })
 }
 
@@ -172,12 +190,17 @@ pub(super) fn execute_for<'a, R: CommandRequest + Send + 'a>(
     arguments: Value,
     run: for<'b> fn(&'b Caller, R) -> Execution<'b, R::Reply>,
 ) -> Execution<'a, Value> {
-    Box::pin(async move { Ok(to_json(&run(agent, read(arguments)?).await?)) })
+    Box::pin(async move {
+        let request = read(arguments)?;
+        let reply = run(agent, request).await?;
+        Ok(to_json(&reply))
+    })
 }
 
 /// Returns the session named in the arguments, to which rate limits apply.
 pub(super) fn actor(arguments: &Value) -> Option<Name> {
-    Name::new(arguments.get("session")?.as_str()?).ok()
+    let session = arguments.get("session")?.as_str()?;
+    Name::new(session).ok()
 }
 
 /// Parses the arguments of a command; `null` counts as an empty object.

@@ -1,9 +1,18 @@
 //! Command list: the source of routes, IPC, permissions, the command palette and types.
 //!
-//! A row states the wire name, the handler with its arguments and its reply, the least role, the
-//! confirmation or `Read` if the command only reads, the title, the help text, the search terms,
-//! `Caller` if agents may request the command on their standard output, and after `=>` the programs
-//! that may execute the command with their own token. A row without `=>` is refused to programs.
+//! Each row has this form:
+//!
+//! ```text
+//! "wire.name" handler: Arguments => Reply,
+//!     Role Tier "Title" "Help text." ["search", "terms"] Caller => Programs;
+//! ```
+//!
+//! - `Role` is the least role that may execute the command.
+//! - `Tier` is the confirmation that a person must give, from `T0` (none) to `T3`, or `Read` if the
+//!   command changes nothing.
+//! - `Caller` is optional. It lets agents request the command on their standard output.
+//! - `=> Programs` is optional too, and may also be `=> Agents` or `=> Jobs`. It names the programs
+//!   that may execute the command with their own token. Without it, programs are refused.
 
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
@@ -43,7 +52,7 @@ use ts_rs::{Config, TS as _, TypeVisitor};
 
 use super::{
     caller::Caller,
-    command::{ProgramAccess, commands, execute, execute_for},
+    command::{CommandSignature, ProgramAccess, commands, execute, execute_for},
     *,
 };
 use crate::{

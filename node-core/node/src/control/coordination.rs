@@ -1,4 +1,7 @@
 //! Commands for consensus primitives, and for counters and variables that need no quorum.
+//!
+//! Locks, barriers, counters and variables each have a submodule. This file has the helpers that
+//! they share, and the commands about *decisions*: questions that get a single, final answer.
 
 mod barrier;
 mod counter;
@@ -34,6 +37,7 @@ use covey_raft::CoordinationView;
 pub struct Fence {
     /// Lock, semaphore or election of the lease.
     pub lock: LockKey,
+    /// Fencing token with which the lease was granted.
     pub token: u64,
 }
 
@@ -102,29 +106,35 @@ pub(super) async fn decide(caller: &Caller, request: ProposeDecision) -> ApiResu
     let CoordinationResponse::Decided { first, .. } = response else {
         return Err(unexpected(&response));
     };
-    let read_request = ReadDecision { question, stale: false };
-    Ok(Settled { first, decision: decision(caller, read_request).await?.found })
+
+    // Another proposal may have won, so the final answer has to be read back.
+    let read = decision(caller, ReadDecision { question, stale: false }).await?;
+    Ok(Settled { first, decision: read.found })
 }
 
 pub(super) async fn decision(caller: &Caller, request: ReadDecision) -> ApiResult<DecisionRead> {
     let ReadDecision { question, stale } = request;
     let consensus = &caller.primitives.consensus;
     let (decision, index) = consensus.decision(&question, freshness(stale)).await?;
+
     let found = decision.map(|decision| DecisionView::new(&question, &decision));
     Ok(DecisionRead { found, index })
 }
 
 pub(super) async fn reopen(control: &Control, request: ReopenDecision) -> ApiResult<()> {
     let command = CoordinationCommand::Reopen { question: request.question };
-    propose(&control.caller, command, None).await.map(drop)
+    propose(&control.caller, command, None).await?;
+    Ok(())
 }
 
+/// Commits `command` through the Raft log, under the idempotency key `key_text` if there is one.
 async fn propose(
     caller: &Caller,
     command: CoordinationCommand,
     key_text: Option<String>,
 ) -> ApiResult<CoordinationResponse> {
-    Ok(caller.primitives.consensus.propose(command, key(key_text)?).await?)
+    let idempotency_key = key(key_text)?;
+    Ok(caller.primitives.consensus.propose(command, idempotency_key).await?)
 }
 
 /// Wraps `command` so that it applies only while the lease of `fence` is held.
@@ -142,21 +152,21 @@ fn fenced(fence: Option<Fence>, command: CoordinationCommand) -> CoordinationCom
 /// An idempotency key requires a named session, because a retry would otherwise get a different
 /// session.
 fn session(requested: Option<Name>, key: Option<&String>) -> ApiResult<Name> {
-    let bad_arguments = |reason: String| ErrorCode::BadArguments { reason };
-    match (requested, key) {
-        (Some(session), _) => Ok(session),
-        (None, Some(_)) => Err(bad_arguments(
-            "an idempotency key requires a session, so that a retry can use the same one".into(),
-        )
-        .into()),
-        (None, None) => {
-            let number = entropy::bytes().map_err(|error| bad_arguments(error.to_string()))?;
-            let session = Name::new(&format!("session-{:016x}", u64::from_be_bytes(number)));
-            Ok(session.map_err(|error| bad_arguments(error.to_string()))?)
-        }
+    if let Some(session) = requested {
+        return Ok(session);
     }
+    if key.is_some() {
+        let reason = "an idempotency key requires a session, so that a retry can use the same one";
+        return Err(ErrorCode::BadArguments { reason: reason.to_owned() }.into());
+    }
+
+    let random_bytes =
+        entropy::bytes().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    let name = format!("session-{:016x}", u64::from_be_bytes(random_bytes));
+    Name::new(&name).map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
 }
 
+/// Validates the argument `wait_ms`. A request without it does not wait.
 fn check_wait(ms: Option<u64>) -> ApiResult<Duration> {
     wait_time("wait_ms", ms.unwrap_or(0), MAX_WAIT)
 }

@@ -1,5 +1,7 @@
 //! Commands about the data folders of agents: history, restore, export.
 //!
+//! The handlers only unpack their requests; `operations::backup` does the work.
+//!
 //! Folders in requests are paths on this node's computer, where every client of the control
 //! interface also runs. The node reads and writes these folders itself, which preserves all file
 //! names and attributes.
@@ -40,7 +42,7 @@ requests_with! {
     GetDataHistory
     /// Starts a waiting agent from the best reachable snapshot, without later changes.
     AcceptDataLoss
-    /// Lists the files that were edited in the original folders of a stack, and that it lacks.
+    /// Lists the edits in the original folders of a stack that have not reached the stack yet.
     ListEdits
     /// Restarts a stack with the files that were edited in its original folders.
     SendEdits
@@ -109,7 +111,7 @@ pub struct RestoreData {
     pub name: Name,
     /// `newest`, the first digits of an id, a time or an age.
     pub snapshot: String,
-    /// File or folder in the snapshot, beside which all files stay; default: all.
+    /// File or folder to restore, while all other files stay as they are; default: everything.
     pub path: Option<String>,
 }
 
@@ -147,7 +149,8 @@ pub struct ImportData {
 }
 
 pub(super) async fn list(control: &Control, _: ListData) -> ApiResult<Vec<DataHistory>> {
-    Ok(History::all_tips(&control.node).await?.into_iter().map(|history| history.view).collect())
+    let histories = History::all_tips(&control.node).await?;
+    Ok(histories.into_iter().map(|history| history.view).collect())
 }
 
 pub(super) async fn history(control: &Control, request: GetDataHistory) -> ApiResult<DataHistory> {
@@ -219,6 +222,8 @@ pub(super) async fn import(control: &Control, request: ImportData) -> ApiResult<
     Ok(export::import(&control.node, &control.data, &folder, names).await?)
 }
 
+/// Validates the argument `limit`, and fills in its default.
 fn checked_limit(limit: Option<u32>) -> ApiResult<usize> {
-    Ok(up_to("limit", limit.unwrap_or(DEFAULT_LIMIT), MAX_LISTED_FILES)? as usize)
+    let limit = up_to("limit", limit.unwrap_or(DEFAULT_LIMIT), MAX_LISTED_FILES)?;
+    Ok(limit as usize)
 }

@@ -1,4 +1,7 @@
-//! Commands that start and end the demo, which is a separate process: `covey demo`.
+//! Commands that start and end the demo.
+//!
+//! The demo is a throwaway cluster of three nodes on loopback. It runs as a separate process, which
+//! these commands control by running `covey demo`.
 
 use std::{fmt::Display, path::PathBuf, process::Stdio};
 
@@ -35,7 +38,7 @@ pub struct DemoStarted {
 pub(super) struct Demo {
     /// Path of the command line `covey`.
     program: Option<PathBuf>,
-    /// Owner of the processes.
+    /// Tasks that own the started processes and wait for them to exit.
     processes: TaskSet,
 }
 
@@ -49,10 +52,14 @@ impl Control {
 }
 
 impl Demo {
+    /// Prepares a run of `covey --json demo` whose output is captured.
     fn command(&self) -> ApiResult<Command> {
-        let path = self.program.as_ref().filter(|path| path.exists());
-        let mut command =
-            Command::new(path.ok_or_else(|| failure("the program covey is missing"))?);
+        let program = match &self.program {
+            Some(path) if path.exists() => path,
+            _ => return Err(failure("the program covey is missing")),
+        };
+
+        let mut command = Command::new(program);
         command.args(["--json", "demo"]).stdout(Stdio::piped()).stderr(Stdio::piped());
         #[cfg(windows)]
         command.creation_flags(crate::base::desktop::CREATE_NO_WINDOW);
@@ -64,35 +71,41 @@ pub(super) async fn start(control: &Control, _: StartDemo) -> ApiResult<DemoStar
     let mut command = control.demo.command()?;
     let mut process = command.arg("--attached").stdin(Stdio::piped()).spawn().map_err(failure)?;
 
+    // Once the demo is up, it prints its address as one line of JSON.
     let mut line = String::new();
     if let Some(output) = process.stdout.as_mut() {
         BufReader::new(output).read_line(&mut line).await.map_err(failure)?;
     }
     let Ok(started) = serde_json::from_str(&line) else {
-        return Err(last_words(&process.wait_with_output().await.map_err(failure)?.stderr));
+        let output = process.wait_with_output().await.map_err(failure)?;
+        return Err(error_from_stderr(&output.stderr));
     };
 
     // The demo ends when its input closes, and `wait` would close it.
     let input = process.stdin.take();
     control.demo.processes.spawn(async move {
-        drop(process.wait().await);
+        let _ = process.wait().await;
         drop(input);
     });
+
     Ok(started)
 }
 
 pub(super) async fn end(control: &Control, _: EndDemo) -> ApiResult<()> {
     let mut command = control.demo.command()?;
     let output = command.arg("end").stdin(Stdio::null()).output().await.map_err(failure)?;
-    if matches!(output.status.code(), Some(0 | NOT_RUNNING)) {
-        return Ok(());
+
+    match output.status.code() {
+        Some(0 | NOT_RUNNING) => Ok(()),
+        _ => Err(error_from_stderr(&output.stderr)),
     }
-    Err(last_words(&output.stderr))
 }
 
-fn last_words(stderr: &[u8]) -> ApiError {
+/// Turns the last line that a failed `covey demo` printed into an error.
+fn error_from_stderr(stderr: &[u8]) -> ApiError {
     let text = String::from_utf8_lossy(stderr);
-    failure(text.lines().last().unwrap_or("it was killed").trim_start_matches("covey: "))
+    let last_line = text.lines().last().unwrap_or("it was killed");
+    failure(last_line.trim_start_matches("covey: "))
 }
 
 fn failure(reason: impl Display) -> ApiError {

@@ -1,4 +1,9 @@
-//! Commands about the devices that may open the panel of this node, and the rights of these devices.
+//! Commands about paired devices, and the rights of these devices.
+//!
+//! A device is a browser, typically on a phone, that may open the panel of this node over HTTPS.
+//! `pair` creates a link with a code, which the browser exchanges for a key in `finish_pairing`.
+//! From then on its commands go through `call_as_device`, which checks the role of the device and
+//! records each requested change as an event.
 
 use covey_node_logic::Command;
 use covey_os::clock;
@@ -33,8 +38,8 @@ const RESPONSES: [&str; 9] = [
     "schedule.run",
 ];
 
-/// Arguments that name the object of a command. Every member stores the events, so these contain no
-/// other argument: it could be a password.
+/// JSON pointers to the arguments that name the target of a command. An event records no other
+/// argument, because every member stores the events and an argument could be a password.
 const TARGET_POINTERS: [&str; 7] =
     ["/name", "/spec/name", "/question", "/session", "/auction", "/map", "/changes/0/key"];
 
@@ -73,13 +78,19 @@ pub struct DeviceView {
 }
 
 pub(super) async fn list(control: &Control, _: ListDevices) -> ApiResult<Vec<DeviceView>> {
-    let view = |key: DeviceKey| DeviceView { name: key.name, role: key.scope, paired: key.created };
-    Ok(with_devices(control, |devices| devices.keys.list()).await?.into_iter().map(view).collect())
+    let keys = with_devices(control, |devices| devices.keys.list()).await?;
+    let views = keys
+        .into_iter()
+        .map(|key| DeviceView { name: key.name, role: key.scope, paired: key.created })
+        .collect();
+    Ok(views)
 }
 
 pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<DeviceLink> {
     let https = &control.node.parts.https;
     https.renew().await;
+
+    // The link works only if this node can serve its panel over HTTPS.
     let host = panel_host(control.node.id());
     let certificates = https.certificates();
     if certificates.for_host(&host, clock::wall()).is_none() {
@@ -90,6 +101,7 @@ pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<De
         };
         return Err(ErrorCode::BadArguments { reason: reason.to_owned() }.into());
     }
+
     let PairDevice { name, role } = request;
     let code = with_devices(control, move |devices| devices.begin_pairing(name, role)).await?;
     let link = format!("https://{host}:{}/#pair={code}", Port::HTTPS);
@@ -107,8 +119,8 @@ pub(super) async fn revoke(control: &Control, request: RevokeDevice) -> ApiResul
 pub(crate) async fn finish_pairing(control: Control, code: String) -> ApiResult<String> {
     let secret = with_devices(&control, move |devices| devices.finish_pairing(&code)).await?;
     let secret = secret.ok_or(ErrorCode::Unauthorized)?;
-    let key = control.node.parts.https.devices().keys.find(&secret);
-    let key = key.ok_or(ErrorCode::Unauthorized)?;
+    let devices = control.node.parts.https.devices();
+    let key = devices.keys.find(&secret).ok_or(ErrorCode::Unauthorized)?;
 
     let role = format!("{:?}", key.scope).to_lowercase();
     record(&control, EventKind::DevicePaired { device: key.name, role }).await;
@@ -139,12 +151,7 @@ fn request_event(device: &Name, command: &str, arguments: &Value) -> Option<Even
         return None;
     }
 
-    let target = TARGET_POINTERS.iter().find_map(|pointer| {
-        let value = arguments.pointer(pointer)?;
-        // A line break could forge a line of the record.
-        let text = value.as_str().map(|text| text.replace(char::is_control, " "));
-        text.or_else(|| value.as_u64().map(|number| number.to_string()))
-    });
+    let target = command_target(arguments);
     Some(EventKind::DeviceRequested {
         device: device.clone(),
         action: entry.title.to_owned(),
@@ -152,6 +159,24 @@ fn request_event(device: &Name, command: &str, arguments: &Value) -> Option<Even
     })
 }
 
+/// Returns the name or number of the thing that a command acts on, if the arguments state it.
+fn command_target(arguments: &Value) -> Option<String> {
+    for pointer in TARGET_POINTERS {
+        let Some(value) = arguments.pointer(pointer) else { continue };
+
+        if let Some(text) = value.as_str() {
+            // A line break could forge a line of the record.
+            return Some(text.replace(char::is_control, " "));
+        }
+        if let Some(number) = value.as_u64() {
+            return Some(number.to_string());
+        }
+    }
+
+    None
+}
+
+/// Adds `event` to the event log. A failure does not fail the command.
 async fn record(control: &Control, event: EventKind) {
     // A node that cannot write to its disk reports that as a problem already.
     if let Err(error) = control.execute(Command::NoteSettings { events: vec![event] }).await {
@@ -165,8 +190,9 @@ async fn with_devices<T: Send + 'static>(
     operation: impl FnOnce(&Devices) -> Result<T, KeyFileError> + Send + 'static,
 ) -> ApiResult<T> {
     let devices = control.node.parts.https.devices().clone();
-    let result = spawn_blocking(move || operation(&devices)).await;
-    Ok(result.map_err(|_| ErrorCode::Stopping)??)
+    let result =
+        spawn_blocking(move || operation(&devices)).await.map_err(|_| ErrorCode::Stopping)?;
+    Ok(result?)
 }
 
 /// Checks that a device with `role` may execute `command`.
@@ -174,8 +200,10 @@ fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
     let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
         return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
     };
+
+    // `None` means that no device may execute the command.
     let least_role = match entry.role {
-        // That token would outlast the revocation of the device.
+        // The metrics token would stay valid after the device is revoked.
         Role::Observer if command == "metrics.token" => None,
         Role::Observer if entry.tier == ConfirmationLevel::Read => Some(DeviceRole::Observer),
         // A change that even an observer may make concerns the computer itself: its token, its
@@ -189,6 +217,7 @@ fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
         Role::Worker if command == "session.subject" => Some(DeviceRole::Responder),
         Role::Worker | Role::Operator => Some(DeviceRole::Operator),
     };
+
     if least_role.is_some_and(|least_role| role >= least_role) {
         Ok(())
     } else {

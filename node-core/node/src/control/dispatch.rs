@@ -1,4 +1,7 @@
 //! Command dispatch and subscriptions, shared by all endpoints.
+//!
+//! An endpoint passes each request to `Control::call` or `Control::subscribe`. The functions at the
+//! end of this file validate arguments that many commands have in common.
 
 use std::{fmt, sync::Arc, time::Duration};
 
@@ -24,8 +27,9 @@ pub struct Control {
     pub(crate) caller: Caller,
     pub(super) data: DataOperations,
     pub(super) demo: Demo,
-    /// Token of the HTTP endpoint; `None` until that is open.
+    /// Token of the HTTP endpoint; `None` until the endpoint is open.
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
+    /// Becomes `true` when a person asks this node to stop.
     stop: Arc<watch::Sender<bool>>,
 }
 
@@ -57,9 +61,13 @@ impl Control {
     /// See [`ErrorCode`].
     pub async fn call(&self, command: &str, arguments: Value) -> ApiResult<Value> {
         self.caller.check_command(command).await?;
+
         match commands::dispatch(self, command, arguments).await {
             Ok(reply) => Ok(reply),
-            Err(error) => Err(self.name_computers(error.for_command(command)).await),
+            Err(error) => {
+                let error = error.for_command(command);
+                Err(self.name_computers(error).await)
+            }
         }
     }
 
@@ -69,6 +77,7 @@ impl Control {
         if !error.why.to_lowercase().contains("computer ") {
             return error;
         }
+
         let Ok(views) = self.view_now().await else { return error };
         error.with_names(views.nodes.iter().map(|node| (node.id, node.name.as_str())))
     }
@@ -102,6 +111,7 @@ impl Control {
 
     /// Returns [`ErrorCode::Forbidden`] early if the node lacks the role.
     pub(crate) async fn authorise(&self, required_role: Role) -> ApiResult<()> {
+        // Every node is at least an observer, so that role needs no look at the views.
         if required_role > Role::Observer && self.view_now().await?.status.role < required_role {
             return Err(ErrorCode::Forbidden { required_role }.into());
         }
@@ -121,22 +131,31 @@ impl Control {
 
 /// Parses an idempotency key.
 pub(super) fn key(text: Option<String>) -> ApiResult<Option<IdempotencyKey>> {
-    let parse = |text: String| {
-        IdempotencyKey::new(&text).ok_or_else(|| ErrorCode::bad_value("key", text).into())
-    };
-    text.map(parse).transpose()
+    let Some(text) = text else { return Ok(None) };
+
+    match IdempotencyKey::new(&text) {
+        Some(key) => Ok(Some(key)),
+        None => Err(ErrorCode::bad_value("key", text).into()),
+    }
 }
 
 /// Checks that the number in a field is from 1 to `max`.
 pub(super) fn up_to(field: &str, number: u32, max: u32) -> ApiResult<u32> {
-    let invalid = || ErrorCode::bad_value(field, number.to_string());
-    if (1..=max).contains(&number) { Ok(number) } else { Err(invalid().into()) }
+    if !(1..=max).contains(&number) {
+        return Err(ErrorCode::bad_value(field, number.to_string()).into());
+    }
+
+    Ok(number)
 }
 
 /// Converts the milliseconds of the argument `field` to a duration, which must be at most `max`.
 pub(super) fn wait_time(field: &str, ms: u64, max: Duration) -> ApiResult<Duration> {
     let wait = Duration::from_millis(ms);
-    if wait <= max { Ok(wait) } else { Err(ErrorCode::bad_value(field, ms.to_string()).into()) }
+    if wait > max {
+        return Err(ErrorCode::bad_value(field, ms.to_string()).into());
+    }
+
+    Ok(wait)
 }
 
 /// Returns the consistency of a read; only a stale read needs no quorum.
@@ -144,7 +163,8 @@ pub(super) fn freshness(stale: bool) -> Freshness {
     if stale { Freshness::Stale } else { Freshness::Linearizable }
 }
 
-/// Reports an outcome that does not match its command. The return type only suits the callers.
+/// Reports an outcome that does not match its command. The return type exists only so that callers
+/// can write `Err(unexpected(..))`.
 ///
 /// # Panics
 ///

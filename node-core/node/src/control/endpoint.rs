@@ -1,5 +1,7 @@
-//! Files of the control interface in the data folder: the current address, for the command line,
-//! and the persistent port and token, for a panel that stays open across a restart.
+//! Files in the data folder that describe the control interface.
+//!
+//! `control.json` exists while the node runs, and tells the command line the address and the token.
+//! `panel.json` keeps the port and the token across restarts, so that an open panel can reconnect.
 
 use std::{
     fs,
@@ -50,11 +52,12 @@ impl Endpoint {
     }
 
     pub(crate) fn write(&self, data_dir: &Path) -> io::Result<()> {
-        volume::replace_private(&data_dir.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
+        let json = serde_json::to_vec_pretty(self)?;
+        volume::replace_private(&data_dir.join(Self::FILE), &json)
     }
 
-    /// Writes the file, readable by this user only, and replaces a file left by a crash. Also writes
-    /// the address alone, for programs.
+    /// Writes the file, readable by this user only, and replaces a file left by a crash. A second
+    /// file gives agents and jobs the address without the token.
     ///
     /// # Errors
     ///
@@ -62,6 +65,7 @@ impl Endpoint {
     pub fn write_to(self, data_dir: &Path) -> io::Result<EndpointFile> {
         folder::create_private(&HostConfig::public_folder(data_dir))?;
         volume::replace_private(&HostConfig::address_file(data_dir), self.url.as_bytes())?;
+
         self.write(data_dir)?;
         Ok(EndpointFile { path: data_dir.join(Self::FILE), endpoint: self })
     }
@@ -102,14 +106,15 @@ impl PersistedEndpoint {
 
     /// Returns the persistent port and token; `None` if the file is missing or invalid.
     pub(crate) fn read(data_dir: &Path) -> Option<(Self, Token)> {
-        let persisted: Self =
-            serde_json::from_slice(&fs::read(data_dir.join(Self::FILE)).ok()?).ok()?;
+        let json = fs::read(data_dir.join(Self::FILE)).ok()?;
+        let persisted: Self = serde_json::from_slice(&json).ok()?;
         let token = Token::read(&persisted.token)?;
         Some((persisted, token))
     }
 
     pub(crate) fn write(&self, data_dir: &Path) -> io::Result<()> {
-        volume::replace_private(&data_dir.join(Self::FILE), &serde_json::to_vec_pretty(self)?)
+        let json = serde_json::to_vec_pretty(self)?;
+        volume::replace_private(&data_dir.join(Self::FILE), &json)
     }
 }
 
@@ -129,6 +134,7 @@ impl Drop for EndpointFile {
             Endpoint::find(data_dir),
             Ok(Some(found)) if found.pid == self.endpoint.pid && found.url == self.endpoint.url
         );
+
         if is_own_file && let Err(error) = fs::remove_file(&self.path) {
             tracing::warn!(%error, "cannot remove the control file");
         }

@@ -1,4 +1,8 @@
 //! Errors of commands, with advice for people.
+//!
+//! A handler fails with an [`ErrorCode`], which programs can match on. Converting the code to an
+//! [`ApiError`] adds three sentences for people: what happened, why, and what to do next. The
+//! submodules hold these sentences, and the conversions from the errors of other layers.
 
 mod advice;
 mod causes;
@@ -15,6 +19,7 @@ use covey_types::{Name, NodeId, certificate::Role, event::EventId, secret::Secre
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+use self::sentences::Sentences;
 use super::{BackupError, COMMANDS, ConfirmationLevel};
 use crate::serve::wake_on_lan::WakeError;
 
@@ -291,6 +296,7 @@ impl ApiError {
             self.what = "Nothing was read.".into();
             self.next = "Try again.".into();
         }
+
         self
     }
 
@@ -306,14 +312,15 @@ impl ApiError {
             let why = self.why.replace(&format!("computer {id}"), name);
             self.why = why.replace(&format!("Computer {id}"), name).into();
         }
+
         self
     }
 }
 
 impl From<ErrorCode> for ApiError {
     fn from(cause: ErrorCode) -> Self {
-        let (what, reason, next) = sentences::sentences(&cause);
-        Self { what: what.into(), why: reason.into(), next: next.into(), cause }
+        let Sentences { what, why, next } = sentences::sentences(&cause);
+        Self { what: what.into(), why: why.into(), next: next.into(), cause }
     }
 }
 

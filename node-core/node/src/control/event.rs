@@ -1,4 +1,8 @@
 //! Commands to append, search, follow and verify events.
+//!
+//! Each node numbers its own events, and every member stores the events of all nodes, so reads use
+//! the local database only. Besides the events of Covey itself there are *application events*,
+//! which people and programs append, with dotted types such as `shop.order.paid`.
 
 mod stored;
 mod subscription;
@@ -13,7 +17,7 @@ use std::{
 use covey_node_logic::{Command, CommandOutcome, event_store::EventLag};
 use covey_types::{
     Name, NodeId, Wall,
-    event::{AppEvent, EventClass, EventId, EventKind, EventNameError, EventRecord, EventType},
+    event::{AppEvent, EventClass, EventId, EventKind, EventRecord, EventType},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -225,16 +229,22 @@ impl FollowEvents {
 
 pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<EventsAppended> {
     let source = caller.name();
-    let report = |event: NewEvent| {
-        let NewEvent { kind, body, correlation, parent } = event;
-        let body = body.into();
-        let class = EventClass::Local;
-        let source = source.clone();
-        AppEvent { kind, body, correlation, parent, class, batch: None, source }
-    };
-    let reports = request.events.into_iter().map(report).collect();
+    let mut reports = Vec::with_capacity(request.events.len());
+    for event in request.events {
+        reports.push(AppEvent {
+            kind: event.kind,
+            body: event.body.into(),
+            correlation: event.correlation,
+            parent: event.parent,
+            class: EventClass::Local,
+            batch: None,
+            source: source.clone(),
+        });
+    }
+
     let outcome = caller.command(Command::Report { reports, class: request.class }).await?;
     let CommandOutcome::Reported(receipt) = outcome else { return Err(unexpected(&outcome)) };
+
     Ok(EventsAppended {
         first: EventId { origin: receipt.origin, seq: receipt.first },
         count: receipt.count,
@@ -244,7 +254,10 @@ pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<
 
 pub(super) async fn query(control: &Control, query: EventQuery) -> ApiResult<EventPage> {
     check_limit(query.limit)?;
-    query.kinds.iter().flatten().try_for_each(|kind| check_kind(kind))?;
+    for kind in query.kinds.as_deref().unwrap_or_default() {
+        check_kind(kind)?;
+    }
+
     let page = control.node.query_events(&query.into_store_query()?).await?;
     let events = page.events.into_iter().map(EventView::from).collect();
     Ok(EventPage { events, next: page.next.map(|next| next.to_string()) })
@@ -264,6 +277,7 @@ pub(super) async fn trace(control: &Control, request: TraceEvents) -> ApiResult<
         ..EventQuery::default()
     };
     let page = query(control, correlation_query).await?;
+
     Ok(EventTrace { events: causal(page.events, id_and_parent), more: page.next.is_some() })
 }
 
@@ -272,28 +286,41 @@ pub(super) async fn check(control: &Control, _: CheckEvents) -> ApiResult<EventC
 }
 
 fn check_limit(limit: Option<u32>) -> ApiResult<()> {
-    limit.map_or(Ok(()), |limit| up_to("limit", limit, EventQuery::MAX_LIMIT).map(drop))
+    if let Some(limit) = limit {
+        up_to("limit", limit, EventQuery::MAX_LIMIT)?;
+    }
+    Ok(())
 }
 
 /// Rejects unknown event kinds, with a list of the known kinds, and invalid prefixes of event
 /// types.
 fn check_kind(kind: &str) -> ApiResult<()> {
     if kind.contains('.') {
-        // Complete a prefix such as `shop.` with a dummy word, so that it validates as a type.
-        let full_type =
-            kind.strip_suffix('.').map_or_else(|| kind.to_owned(), |prefix| format!("{prefix}.x"));
-        let to_error =
-            |error: EventNameError| ErrorCode::BadArguments { reason: error.to_string() };
-        return EventType::new(&full_type).map(drop).map_err(|error| to_error(error).into());
+        return check_type_prefix(kind);
     }
+
+    // Serde knows all kinds, and lists them in its error for an unknown variant.
     match serde_json::from_value::<EventKind>(serde_json::json!({ "kind": kind })) {
         Err(error) if error.to_string().starts_with("unknown variant") => {
             Err(ErrorCode::BadArguments { reason: error.to_string() }.into())
         }
         // The kind is known. Any other error only means that the test value lacks the kind's
         // fields.
-        Ok(_) | Err(_) => Ok(()),
+        _ => Ok(()),
     }
+}
+
+/// Checks the type of an application event, or a prefix of such types.
+fn check_type_prefix(prefix: &str) -> ApiResult<()> {
+    // Complete a prefix such as `shop.` with a dummy word, so that it validates as a type.
+    let mut full_type = prefix.to_owned();
+    if full_type.ends_with('.') {
+        full_type.push('x');
+    }
+
+    EventType::new(&full_type)
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    Ok(())
 }
 
 /// Returns the id of an event, and the id of its parent.
@@ -302,29 +329,42 @@ fn id_and_parent(event: &EventView) -> (EventId, Option<EventId>) {
 }
 
 /// Orders parents before children. Timestamps do not suffice, because a clock that is far ahead may
-/// stamp a parent later than its child. `id_and_parent` returns the id of an item and the id of its parent.
+/// stamp a parent later than its child.
+///
+/// `id_and_parent` returns the id of an item and the id of its parent.
 pub(super) fn causal<T, I: Copy + Ord>(
     items: Vec<T>,
     id_and_parent: impl Fn(&T) -> (I, Option<I>),
 ) -> Vec<T> {
+    let mut unordered_ids: BTreeSet<I> =
+        items.iter().map(&id_and_parent).map(|(id, _)| id).collect();
     let mut children_by_parent: BTreeMap<I, Vec<T>> = BTreeMap::new();
-    let mut unordered_ids: BTreeSet<I> = items.iter().map(|item| id_and_parent(item).0).collect();
     let mut ordered = Vec::with_capacity(items.len());
+
     for item in items {
-        match id_and_parent(&item).1.filter(|parent| unordered_ids.contains(parent)) {
-            Some(parent) => children_by_parent.entry(parent).or_default().push(item),
-            None => {
-                let mut ready = vec![item];
-                while let Some(item) = ready.pop() {
-                    let (id, _) = id_and_parent(&item);
-                    unordered_ids.remove(&id);
-                    // Reversed, because `ready` is a stack and the children must keep their order.
-                    ready.extend(children_by_parent.remove(&id).into_iter().flatten().rev());
-                    ordered.push(item);
-                }
+        // An item waits if its parent is in the list but has not been placed yet.
+        let (_, parent) = id_and_parent(&item);
+        if let Some(parent) = parent
+            && unordered_ids.contains(&parent)
+        {
+            children_by_parent.entry(parent).or_default().push(item);
+            continue;
+        }
+
+        // Place the item, followed by all descendants that were waiting for it.
+        let mut ready = vec![item];
+        while let Some(next) = ready.pop() {
+            let (id, _) = id_and_parent(&next);
+            unordered_ids.remove(&id);
+            ordered.push(next);
+
+            if let Some(children) = children_by_parent.remove(&id) {
+                // Reversed, because `ready` is a stack and the children must keep their order.
+                ready.extend(children.into_iter().rev());
             }
         }
     }
+
     ordered
 }
 

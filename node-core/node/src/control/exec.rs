@@ -1,6 +1,8 @@
 //! Commands that run a program in a running agent, and exchange its input and output.
+//!
+//! A client opens a command, polls it with `exec.write` and `exec.read`, and closes it. If the
+//! agent runs elsewhere, this node relays the input and output; see `work::exec`.
 
-use covey_node_logic::node::AgentView;
 use covey_types::{
     Name,
     agent::AgentPhase,
@@ -62,23 +64,30 @@ pub struct CloseExec {
 pub(super) async fn open(control: &Control, request: OpenExec) -> ApiResult<ExecOpened> {
     let OpenExec { name, command, service, terminal } = request;
     let words = command.unwrap_or_default();
-    // Three bytes hold the length of a word.
+
+    // Each word is counted with the three bytes that encode its length.
     let size: usize = words.iter().chain(&service).map(|word| word.len() + 3).sum();
     if size > ExecCommand::MAX_CHUNK_LEN {
         return Err(ErrorCode::RequestTooLarge { max: ExecCommand::MAX_CHUNK_LEN }.into());
     }
+
+    // Among replicas, prefer one that is running, and then one that at least has a node.
     let views = control.view_now().await?;
-    let is_meant =
-        |agent: &&AgentView| agent.id == name || agent.replica_of.as_ref() == Some(&name);
-    let instances = views.agents.iter().filter(is_meant);
-    let best = instances
-        .min_by_key(|agent| (agent.phase != Some(AgentPhase::Running), agent.node.is_none()));
-    let agent = best.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?;
-    let rejection = |reason: String| ErrorCode::ExecRejected { reason };
-    let node = agent.node.ok_or_else(|| rejection("the agent does not run".to_owned()))?;
+    let agent = views
+        .agents
+        .iter()
+        .filter(|agent| agent.id == name || agent.replica_of.as_ref() == Some(&name))
+        .min_by_key(|agent| (agent.phase != Some(AgentPhase::Running), agent.node.is_none()))
+        .ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() })?;
+    let Some(node) = agent.node else {
+        return Err(ErrorCode::ExecRejected { reason: "the agent does not run".to_owned() }.into());
+    };
+
     let command = ExecCommand { words, service, terminal };
-    let result = control.node.parts.execs.open(node, agent.id.clone(), command).await;
-    Ok(ExecOpened { id: result.map_err(rejection)? })
+    match control.node.parts.execs.open(node, agent.id.clone(), command).await {
+        Ok(id) => Ok(ExecOpened { id }),
+        Err(reason) => Err(ErrorCode::ExecRejected { reason }.into()),
+    }
 }
 
 pub(super) async fn write(control: &Control, request: WriteExec) -> ApiResult<InputOutcome> {

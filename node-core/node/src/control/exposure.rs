@@ -1,4 +1,7 @@
 //! Report on a member that was lost or stolen, before and after its removal.
+//!
+//! The *exposure* of a member is everything that someone with its disk could read or still do. The
+//! report tells a person which secrets and passwords to replace.
 
 use covey_cluster_logic::cluster_state::ClusterState;
 use covey_import::{ExistingAgent, PlainPasswords};
@@ -20,6 +23,7 @@ pub struct GetExposure {
 /// Consequences of the loss of a member's disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ExposureView {
+    /// What the member had access to, such as secrets.
     pub held: Exposure,
     /// Unencrypted fields of agents and schedules that seem to hold a password, also in earlier
     /// versions, such as `shop: cache.command`.
@@ -33,40 +37,58 @@ pub struct ExposureView {
 
 pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<ExposureView> {
     let id = request.node;
-    let held = control.node.read(move |node| node.exposure(id)).await?;
-    let mut held = held.ok_or(ErrorCode::UnknownNode { node: id })?;
+    let Some(mut held) = control.node.read(move |node| node.exposure(id)).await? else {
+        return Err(ErrorCode::UnknownNode { node: id }.into());
+    };
 
+    // Every member stores the specifications, so whatever they contain in plain text is exposed.
     let PlainPasswords { mut secrets, places } = plain_passwords(control).await?;
     secrets.extend(held.secrets);
     held.secrets = secrets.into_iter().collect();
     let passwords = places.into_iter().collect();
 
-    let own_schedules = |state: &ClusterState| {
-        let schedules = state.schedules().iter().filter(|(_, schedule)| schedule.owner == id);
-        schedules.map(|(name, _)| name.clone()).collect::<Vec<Name>>()
-    };
     // The report must not wait for the Raft group, whose majority may be lost with the member.
     let group = control.node.parts.consensus.group();
-    let schedules = group.map(|group| group.read_tasks(own_schedules)).unwrap_or_default();
+    let schedules = match group {
+        Some(group) => group.read_tasks(|state| schedules_owned_by(state, id)),
+        None => Vec::new(),
+    };
+
     let uninformed = if held.is_removed { uninformed(control, id).await? } else { Vec::new() };
     Ok(ExposureView { held, passwords, schedules, uninformed })
 }
 
+fn schedules_owned_by(state: &ClusterState, owner: NodeId) -> Vec<Name> {
+    state
+        .schedules()
+        .iter()
+        .filter(|(_, schedule)| schedule.owner == owner)
+        .map(|(name, _)| name.clone())
+        .collect()
+}
+
+/// Searches all agents and schedules for unencrypted passwords.
 async fn plain_passwords(control: &Control) -> ApiResult<PlainPasswords> {
     let mut contents = contents::read_all(&control.node).await?;
-    let versions = control.node.read(Node::spec_history).await?.into_iter();
-    contents.agents.extend(versions.map(|spec| ExistingAgent {
-        spec,
-        on: None,
-        is_stopped: false,
-    }));
+
+    // Earlier versions of the agents are still on the disk, so they are searched too.
+    for spec in control.node.read(Node::spec_history).await? {
+        contents.agents.push(ExistingAgent { spec, on: None, is_stopped: false });
+    }
+
     blocking(move || Ok(contents.plain_passwords())).await
 }
 
+/// Returns the members that do not know of the removal of `removed`, or that do not respond.
 async fn uninformed(control: &Control, removed: NodeId) -> ApiResult<Vec<NodeId>> {
     let members: Vec<NodeId> = control.view_now().await?.nodes.iter().map(|node| node.id).collect();
     let query = RemovalQuery { node: removed };
     let responses = control.node.parts.rpc.query_all(&members, &query).await;
-    let silent = responses.into_iter().filter(|(_, knows)| *knows != Some(true));
-    Ok(silent.map(|(member, _)| member).collect())
+
+    let uninformed = responses
+        .into_iter()
+        .filter(|(_, knows)| *knows != Some(true))
+        .map(|(member, _)| member)
+        .collect();
+    Ok(uninformed)
 }

@@ -1,4 +1,7 @@
 //! Frames of a subscription, and the view that a subscriber builds from the frames.
+//!
+//! A topic is a table of JSON rows. A subscriber first receives a snapshot of all rows, and then
+//! patches with the changes. Applying the frames in order reproduces the table (C3).
 
 use std::collections::BTreeMap;
 
@@ -65,24 +68,32 @@ impl TopicView {
     ///
     /// See [`FrameError`]; the view is invalid afterwards.
     pub fn apply(&mut self, frame: Frame) -> Result<(), FrameError> {
-        let rows = match frame {
+        let Self(rows_by_id) = self;
+        let FrameRows { rows, removed, .. } = match frame {
             Frame::Snapshot(rows) => {
-                self.0.clear();
+                rows_by_id.clear();
                 rows
             }
             Frame::Patch(rows) => rows,
             Frame::Error { error, .. } => return Err(FrameError::Remote(Box::new(error))),
         };
-        for id in &rows.removed {
-            self.0.remove(id);
+
+        for id in &removed {
+            rows_by_id.remove(id);
         }
-        for row in rows.rows {
+
+        for row in rows {
             let id = row.get("id").and_then(Value::as_str).ok_or(FrameError::NoId)?.to_owned();
-            match (self.0.get_mut(&id).and_then(Value::as_object_mut), row) {
-                (Some(existing_fields), Value::Object(fields)) => existing_fields.extend(fields),
-                (_, row) => drop(self.0.insert(id, row)),
+
+            match (rows_by_id.get_mut(&id), row) {
+                // A known row arrives with its changed fields only.
+                (Some(Value::Object(fields)), Value::Object(changes)) => fields.extend(changes),
+                (_, new_row) => {
+                    rows_by_id.insert(id, new_row);
+                }
             }
         }
+
         Ok(())
     }
 }

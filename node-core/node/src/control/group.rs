@@ -1,4 +1,7 @@
-//! Commands about groups of owners and about namespaces.
+//! Commands about the groups and namespaces of the name registry.
+//!
+//! An ordinary name has one owner, whereas any number of nodes and agents can join a *group*. The
+//! *backend* of a namespace is the mechanism by which the cluster decides who owns a name in it.
 
 use covey_node_logic::{
     Command, Node,
@@ -43,7 +46,9 @@ pub struct ListMembers {
 /// Group with at least one member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct GroupSize {
+    /// Name of the group.
     pub id: Name,
+    /// Number of members.
     pub members: u32,
 }
 

@@ -1,9 +1,13 @@
-//! Commands about the certificates for HTTPS. No command returns a private key.
+//! Commands about the certificates for HTTPS.
+//!
+//! A certificate is either issued by the cluster's certificate authority, which devices install
+//! once, or is an *own* certificate: one that the user obtained elsewhere, stored as a secret. No
+//! command returns a private key.
 
 use covey_node_logic::{Command, records::TlsAuthority};
 use covey_os::clock;
 use covey_types::{
-    Wall,
+    NodeId, Wall,
     agent::Port,
     secret::{SecretName, SecretValue},
 };
@@ -72,6 +76,20 @@ pub struct OwnCertificateView {
     pub expires: Wall,
 }
 
+impl AuthorityView {
+    /// Describes `authority`, with a link to the installation page that `node` serves.
+    fn new(authority: &TlsAuthority, node: NodeId) -> Self {
+        Self {
+            name: authority.name.clone(),
+            domains: authority.domains.clone(),
+            created: authority.created,
+            fingerprint: fingerprint(&authority.certificate),
+            pem: to_pem(&authority.certificate),
+            link: format!("http://{}:{}/", panel_host(node), Port::HTTPS),
+        }
+    }
+}
+
 impl OwnCertificateView {
     fn new(secret: SecretName, certificate: &ServerCertificate) -> Self {
         let hosts = certificate.hosts.iter().cloned().collect();
@@ -83,25 +101,27 @@ pub(super) async fn get(control: &Control, _: GetHttps) -> ApiResult<HttpsView> 
     let https = &control.node.parts.https;
     https.renew().await;
     let state = https.certificates();
+
     let now = clock::wall();
-    let hosts = state.agent_hosts.iter().cloned();
-    let (covered, uncovered): (Vec<String>, Vec<String>) =
-        hosts.partition(|host| state.for_host(host, now).is_some());
-    let authority_view = |authority: &TlsAuthority| AuthorityView {
-        name: authority.name.clone(),
-        domains: authority.domains.clone(),
-        created: authority.created,
-        fingerprint: fingerprint(&authority.certificate),
-        pem: to_pem(&authority.certificate),
-        link: format!("http://{}:{}/", panel_host(control.node.id()), Port::HTTPS),
-    };
-    let own = state.own.iter().map(|(secret, own)| OwnCertificateView::new(secret.clone(), own));
-    Ok(HttpsView {
-        authority: state.authority.as_deref().map(authority_view),
-        certificates: own.collect(),
-        addresses: covered.iter().map(|host| format!("https://{host}:{}", Port::HTTPS)).collect(),
-        uncovered,
-    })
+    let mut addresses = Vec::new();
+    let mut uncovered = Vec::new();
+    for host in &state.agent_hosts {
+        if state.for_host(host, now).is_some() {
+            addresses.push(format!("https://{host}:{}", Port::HTTPS));
+        } else {
+            uncovered.push(host.clone());
+        }
+    }
+
+    let node = control.node.id();
+    let authority = state.authority.as_deref().map(|authority| AuthorityView::new(authority, node));
+    let certificates = state
+        .own
+        .iter()
+        .map(|(secret, certificate)| OwnCertificateView::new(secret.clone(), certificate))
+        .collect();
+
+    Ok(HttpsView { authority, certificates, addresses, uncovered })
 }
 
 pub(super) async fn create(control: &Control, request: CreateAuthority) -> ApiResult<HttpsView> {
@@ -119,15 +139,21 @@ pub(super) async fn add(
     control: &Control,
     request: AddCertificate,
 ) -> ApiResult<OwnCertificateView> {
-    let invalid = |reason: String| ErrorCode::BadArguments { reason };
     let certificate = ServerCertificate::from_pem(request.pem.reveal())
-        .map_err(|error| invalid(error.to_string()))?;
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+
     // An old file must not replace the certificate that works.
     if certificate.expires <= clock::wall() {
-        return Err(invalid("the certificate has expired".to_owned()).into());
+        let reason = "the certificate has expired".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
     }
-    let name = own_secret(&certificate)
-        .ok_or_else(|| invalid("the first host name of the certificate is too long".to_owned()))?;
+
+    // The secret is named after the first host name.
+    let Some(name) = own_secret(&certificate) else {
+        let reason = "the first host name of the certificate is too long".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    };
+
     let view = OwnCertificateView::new(name.clone(), &certificate);
     control.execute(Command::SetSecret { name, value: request.pem, audience: None }).await?;
     control.node.parts.https.renew().await;

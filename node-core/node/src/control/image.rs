@@ -1,4 +1,8 @@
 //! Commands about the images of an agent, and logins for their registries.
+//!
+//! A tag such as `latest` stands for different images over time, so a specification also records
+//! a *pin*: the digest of the exact image in use. A pull fetches newer images on the agent's node,
+//! and then changes the pins by an ordinary update, which can be rolled back.
 
 use std::time::Duration;
 
@@ -85,8 +89,11 @@ pub(super) async fn list(control: &Control, request: GetAgentImages) -> ApiResul
 }
 
 pub(super) async fn check(control: &Control, request: CheckAgentImages) -> ApiResult<()> {
+    // Only an image with a tag can have a newer version.
     tagged_images(control, &request.name).await?;
-    ask_about_images(control, &request.name, ImageAction::Check).await.map(drop)
+
+    ask_about_images(control, &request.name, ImageAction::Check).await?;
+    Ok(())
 }
 
 pub(super) async fn pull(
@@ -95,6 +102,7 @@ pub(super) async fn pull(
 ) -> ApiResult<Vec<FieldChange>> {
     let PullAgentImages { name, services } = request;
     let images = tagged_images(control, &name).await?;
+
     let services = services.unwrap_or_else(|| images.keys().cloned().collect());
     if let Some(unknown) = services.iter().find(|service| !images.contains_key(*service)) {
         let known = Vec::from_iter(images.into_keys()).join(", ");
@@ -102,13 +110,17 @@ pub(super) async fn pull(
         return Err(refusal(reason, format!("Choose from {known}.")));
     }
 
-    // An update can only leave, and fall back to, images that are pinned.
+    // Pin the running images first, because a failed update can only fall back to pinned images.
     if images.values().any(|image| image.hash().is_none()) {
         let running = ask_about_images(control, &name, ImageAction::Pin).await?;
         set_pins(control, &name, &running).await?;
-        let is_pinned = |service| running.get(service).is_some_and(|image| image.hash().is_some());
-        if !services.iter().all(is_pinned) {
-            return Err(needs("a pull", "an image that has run, and that comes from a registry"));
+
+        for service in &services {
+            let is_pinned = running.get(service).is_some_and(|image| image.hash().is_some());
+            if !is_pinned {
+                let requirement = "an image that has run, and that comes from a registry";
+                return Err(needs("a pull", requirement));
+            }
         }
     }
 
@@ -117,7 +129,8 @@ pub(super) async fn pull(
 }
 
 pub(super) async fn set_updates(control: &Control, request: SetAgentUpdates) -> ApiResult<()> {
-    let mut spec = AgentSpec::clone(&*spec_in_effect(control, &request.name).await?);
+    let present = spec_in_effect(control, &request.name).await?;
+    let mut spec = AgentSpec::clone(&present);
     let Runtime::Project(project) = &mut spec.runtime else {
         return Err(needs("an update of images", "an agent whose image has a tag"));
     };
@@ -127,11 +140,10 @@ pub(super) async fn set_updates(control: &Control, request: SetAgentUpdates) -> 
         && let Some(places) = UnprotectedPlace::list(&spec.update_obstacles())
     {
         let reason = format!("Covey can't restore {places} if an automatic update fails");
-        return Err(refusal(
-            reason,
-            "To accept that, name each with `--without-rollback`.".to_owned(),
-        ));
+        let next = "To accept that, name each with `--without-rollback`.";
+        return Err(refusal(reason, next.to_owned()));
     }
+
     control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await
 }
 
@@ -140,6 +152,7 @@ pub(super) async fn log_in(control: &Control, request: LogInToRegistry) -> ApiRe
     let registry = registry_host(registry.trim()).to_owned();
     let name =
         login_secret(&registry).ok_or_else(|| ErrorCode::bad_value("registry", &registry))?;
+
     let login = RegistryLogin { registry, user, password };
     let value =
         login.to_secret().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
@@ -152,17 +165,19 @@ pub(super) async fn log_in(control: &Control, request: LogInToRegistry) -> ApiRe
             return Err(refusal(format!("{} refuses this login", login.registry), next.to_owned()));
         }
     };
+
     control.execute(Command::SetSecret { name, value, audience: None }).await?;
     Ok(LoginStored { untested })
 }
 
-/// Returns the images of an agent that can have newer ones; fails if there are none.
+/// Returns the images of an agent that have a tag; fails if there are none.
 async fn tagged_images(control: &Control, name: &Name) -> ApiResult<ServiceImages> {
     let mut images = spec_in_effect(control, name).await?.runtime.images();
     images.retain(|_, image| image.has_tag());
     if images.is_empty() {
         return Err(needs("an update of images", "an agent whose image has a tag"));
     }
+
     Ok(images)
 }
 
@@ -176,9 +191,14 @@ async fn set_pins(
     let present = spec_in_effect(control, name).await?;
     let mut spec = AgentSpec::clone(&present);
     spec.runtime.set_pins(pins);
-    if spec == *present { Ok(Vec::new()) } else { update(control, UpdateAgent { spec }).await }
+    if spec == *present {
+        return Ok(Vec::new());
+    }
+
+    update(control, UpdateAgent { spec }).await
 }
 
+/// Builds a `BadArguments` error that has its own reason and remedy instead of the generic ones.
 fn refusal(reason: String, next: String) -> ApiError {
     let why = format!("{reason}.").into();
     ApiError { why, next: next.into(), ..ErrorCode::BadArguments { reason }.into() }

@@ -1,5 +1,8 @@
-//! Commands that apply compose files, Procfiles and the MCP servers of assistants, and the export of
-//! a cluster as such a file.
+//! Commands that import compose files, Procfiles and the MCP configurations of assistants.
+//!
+//! An import has three stages. The file is translated to a *plan* of agents and schedules, the plan
+//! is compared with the cluster, and the steps that this comparison lists are taken. Only the last
+//! stage changes anything. `export` goes the other way, and writes the cluster as a compose file.
 
 mod steps;
 
@@ -20,7 +23,7 @@ use crate::operations::{
     backup::paths::local_folder,
 };
 
-/// Maximum size of a file whose kind is recognized, in bytes: that of a file to import.
+/// Maximum size in bytes of a file whose kind is recognized. Imports have the same limit.
 const MAX_FILE_LEN: u64 = 2 << 20;
 /// Maximum number of listed names of a folder; the top of a project has a few dozen.
 const MAX_NAMES: usize = 1_000;
@@ -97,7 +100,7 @@ pub struct StartImport {
     pub plan: ImportPlan,
     /// Replaces agents of the same names that do not belong to the file; default `false`.
     pub replace: Option<bool>,
-    /// Agents and schedules to remove, of those that the file no longer has; default: none.
+    /// Agents and schedules to remove, among those that are no longer in the file; default: none.
     pub remove: Option<Vec<Name>>,
 }
 
@@ -112,19 +115,23 @@ pub(super) async fn identify(_: &Control, request: IdentifyFile) -> ApiResult<Fi
     if let Some(text) = text {
         return Ok(identify_text(Path::new(&path), &text));
     }
+
     let path = local_folder(&path)?;
     blocking(move || identify_path(&path).map_err(|error| path_error(&path, &error))).await
 }
 
 fn identify_path(path: &Path) -> io::Result<FileIdentity> {
     if fs::metadata(path)?.is_dir() {
-        let entries = fs::read_dir(path)?.flatten().take(MAX_NAMES);
-        let mut names: Vec<String> =
-            entries.filter_map(|entry| entry.file_name().into_string().ok()).collect();
+        let mut names: Vec<String> = fs::read_dir(path)?
+            .flatten()
+            .take(MAX_NAMES)
+            .filter_map(|entry| entry.file_name().into_string().ok())
+            .collect();
         names.sort_unstable();
         return Ok(FileIdentity { format: None, names: Some(names), uses_port: false });
     }
-    // A large or binary file is a file like any other for a program.
+
+    // A large or binary file is not an error: it counts as a file of no known format.
     let text = check_file(path).and_then(|()| fs::read_to_string(path)).unwrap_or_default();
     Ok(identify_text(path, &text))
 }
@@ -138,22 +145,33 @@ fn identify_text(name: &Path, text: &str) -> FileIdentity {
 pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<ImportPreview> {
     let PlanImport { path, text, stack, files, variables, prefix, profiles, plain, mounts } =
         request;
-    let files = files.into_iter().flatten().map(|(path, text)| (path.into(), Some(text)));
+    let files = files
+        .unwrap_or_default()
+        .into_iter()
+        .map(|(path, text)| (path.into(), Some(text)))
+        .collect();
     let mut options = ImportOptions {
         environment: variables.unwrap_or_default(),
         prefix,
         profiles: profiles.unwrap_or_default(),
         plain: plain.unwrap_or_default(),
         name: stack,
-        files: files.collect(),
+        files,
         ..ImportOptions::default()
     };
 
     let mut plan = if let Some(text) = text {
-        let home = env::home_dir().map(|home| ("HOME".to_owned(), home.display().to_string()));
-        options.environment = home.into_iter().chain(options.environment).collect();
+        // Of the node's environment only `HOME` is visible, and the request may override it.
+        if let Some(home) = env::home_dir() {
+            options
+                .environment
+                .entry("HOME".to_owned())
+                .or_insert_with(|| home.display().to_string());
+        }
+
         blocking(move || Ok(covey_import::plan_text(Path::new(&path), text, &options))).await?
     } else {
+        // When a stack is adopted without a path, the labels of its containers name the file.
         let is_labelled = path.is_empty() && options.name.is_some();
         let file = if is_labelled { None } else { Some(local_folder(&path)?) };
         Box::pin(apply::stacks::plan_file(&control.node, file, options)).await
@@ -170,14 +188,16 @@ pub(super) async fn preview(
     control: &Control,
     plan: Result<ImportPlan, ImportError>,
 ) -> ApiResult<ImportPreview> {
-    Ok(match plan {
-        Ok(mut plan) => {
-            apply::classify(&control.node, &mut plan).await?;
-            let (_, comparison) = contents::compare(&control.node, &plan).await?;
-            ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None }
+    let mut plan = match plan {
+        Ok(plan) => plan,
+        Err(error) => {
+            return Ok(ImportPreview { plan: None, comparison: None, error: Some(error) });
         }
-        Err(error) => ImportPreview { plan: None, comparison: None, error: Some(error) },
-    })
+    };
+
+    apply::classify(&control.node, &mut plan).await?;
+    let (_, comparison) = contents::compare(&control.node, &plan).await?;
+    Ok(ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None })
 }
 
 pub(super) async fn compare(
@@ -211,6 +231,7 @@ pub(super) async fn start(
     let StartImport { plan, replace, remove } = request;
     let replace = replace.unwrap_or(false);
     let remove = remove.unwrap_or_default();
+
     Ok(apply::run(Box::new(control.clone()), &control.data, plan, replace, &remove).await?)
 }
 
@@ -218,8 +239,10 @@ pub(super) async fn start(
 pub(super) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> ApiResult<T> + Send + 'static,
 ) -> ApiResult<T> {
-    let result = spawn_blocking(work).await;
-    result.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?
+    match spawn_blocking(work).await {
+        Ok(result) => result,
+        Err(error) => Err(ErrorCode::Unavailable { reason: error.to_string() }.into()),
+    }
 }
 
 fn path_error(path: &Path, error: &io::Error) -> ApiError {

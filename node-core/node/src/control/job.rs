@@ -1,9 +1,17 @@
 //! Commands about jobs, and the messages of a client that runs them.
+//!
+//! A *job* is one run of a command on one computer, and the cluster queues it as a task. A *map* is
+//! a set of jobs with one job for each input. A client that stays connected to its jobs, such as
+//! the command line, exchanges [`JobRequest`] and [`JobReply`] with the node over a socket.
 
-use covey_cluster_logic::tasks::{JobClass, JobView, NewTask, TaskPhase};
+use covey_cluster_logic::tasks::{JobClass, JobView, NewTask, Queue, TaskPhase};
 use covey_os::task::Task;
 use covey_runner::{JobSpool, JobStream, OutputFrame};
-use covey_types::{Name, certificate::Role, job::JobSpec};
+use covey_types::{
+    Name,
+    certificate::Role,
+    job::{JobOutput, JobSpec},
+};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use ts_rs::TS;
@@ -27,8 +35,8 @@ pub struct RunJobs {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunMap {
-    /// Name of the map: an equal job that succeeded under the name before is not run again, but
-    /// takes part with its result, unless files of the result were deleted.
+    /// Name of the map. If an equal job has succeeded under this name before, its result is reused,
+    /// unless files of that result were deleted.
     pub name: Option<Name>,
     /// Number of jobs.
     pub size: usize,
@@ -59,7 +67,7 @@ pub struct GetJob {
     pub job: u64,
 }
 
-/// Reads the end of the output of a job, as far as the job has come.
+/// Reads the end of the output that a job has written so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct GetJobOutput {
@@ -128,6 +136,7 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
     control.caller.check_submitter().await?;
     control.node.primitives().wait_for_group().await?;
 
+    // A job may itself submit jobs. Their level says how deeply they are nested.
     let parent = control.caller.job();
     let task_client = &control.caller.task_client;
     let class = JobClass::Level(task_client.job_level(parent.map(|job| job.id))?);
@@ -140,6 +149,7 @@ pub(super) async fn run(control: &Control, request: RunJobs) -> ApiResult<TasksS
     if let Some(parent) = parent {
         parent.add_children(&tasks);
     }
+
     Ok(TasksSubmitted { tasks })
 }
 
@@ -157,11 +167,18 @@ pub(crate) fn new_task(control: &Control, spec: JobSpec, class: JobClass) -> Api
 pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<JobView>> {
     let limit = up_to("limit", request.limit.unwrap_or(DEFAULT_LIST_LIMIT), MAX_LIST_LIMIT)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+
     control.node.primitives().wait_for_group().await?;
     let mut jobs = control.caller.task_client.jobs(request.before, limit)?;
-    for result in jobs.iter_mut().filter_map(|job| job.result.as_mut()) {
-        (result.stdout, result.stderr) = Default::default();
+
+    // A list carries no output; clients read the output of each job separately.
+    for job in &mut jobs {
+        if let Some(result) = &mut job.result {
+            result.stdout = JobOutput::default();
+            result.stderr = JobOutput::default();
+        }
     }
+
     Ok(jobs)
 }
 
@@ -169,53 +186,74 @@ pub(super) async fn list(control: &Control, request: ListJobs) -> ApiResult<Vec<
 pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView> {
     control.caller.check_job_access(request.job)?;
     let mut view = control.caller.task_client.job(request.job).await?;
+
     if view.state == TaskPhase::Queued
         && view.reason.is_none()
         && let Ok(NewTask { queue, .. }) = NewTask::job(&view.spec, view.by)
     {
-        let mut candidates = control.caller.messages().task_candidates(vec![queue]).await?;
-        let suitable: Vec<_> = candidates.values().flatten().cloned().collect();
-        control.caller.task_client.apply_reservations(&mut candidates)?;
-        let is_busy = candidates.values().any(|candidates| !candidates.is_empty());
-
-        let members = control.caller.read(covey_node_logic::Node::nodes).await?;
-        let consensus = &control.node.parts.consensus;
-        let obstacles = suitable.iter().filter_map(|it| held_by_other(consensus, it.node, view.by));
-        let reservation = obstacles.min_by_key(|it| it.end).map(|it| describe(&it, &members));
-
-        let reason = if is_busy {
-            "all computers that may run it are busy"
-        } else if let Some(reservation) = &reservation {
-            reservation
-        } else if !view.spec.secrets.is_empty() {
-            "no computer may run it: check that the submitter and a computer that runs its \
-             programs may read its secrets, and check the labels"
-        } else {
-            "no computer may run it: check the labels, which computers run programs of others, \
-             that one has Linux or macOS and can confine a confined job, and that the submitter \
-             is an operator"
-        };
-        view.reason = Some(reason.to_owned());
+        let reason = explain_wait(control, &view, queue).await?;
+        view.reason = Some(reason);
     }
+
     Ok(view)
+}
+
+/// Explains why no computer has started `job`, which waits in `queue`.
+async fn explain_wait(control: &Control, job: &JobView, queue: Queue) -> ApiResult<String> {
+    let mut candidates = control.caller.messages().task_candidates(vec![queue]).await?;
+    let suitable: Vec<_> = candidates.values().flatten().cloned().collect();
+    control.caller.task_client.apply_reservations(&mut candidates)?;
+    let members = control.caller.read(covey_node_logic::Node::nodes).await?;
+
+    let has_unreserved_candidate = candidates.values().any(|remaining| !remaining.is_empty());
+    if has_unreserved_candidate {
+        return Ok("all computers that may run it are busy".to_owned());
+    }
+
+    // If the suitable computers are reserved for others, name the reservation that ends first.
+    let consensus = &control.node.parts.consensus;
+    let first_to_end = suitable
+        .iter()
+        .filter_map(|candidate| held_by_other(consensus, candidate.node, job.by))
+        .min_by_key(|reservation| reservation.end);
+    if let Some(reservation) = first_to_end {
+        return Ok(describe(&reservation, &members));
+    }
+
+    let reason = if job.spec.secrets.is_empty() {
+        "no computer may run it: check the labels, which computers run programs of others, \
+         that one has Linux or macOS and can confine a confined job, and that the submitter \
+         is an operator"
+    } else {
+        "no computer may run it: check that the submitter and a computer that runs its \
+         programs may read its secrets, and check the labels"
+    };
+    Ok(reason.to_owned())
 }
 
 pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResult<JobOutputView> {
     control.caller.check_job_access(request.job)?;
+
     let (frames, mut output) = mpsc::channel::<OutputFrame>(FRAME_QUEUE_CAPACITY);
     let jobs = control.node.parts.jobs.clone();
     let reader = Task::spawn(async move {
         jobs.read(request.job, OutputPart::End, OutputForm::Masked, &frames).await
     });
+
+    // Keep only the last `max_len` bytes of the frames.
     let max_len = usize::try_from(JobSpool::END_LEN).unwrap_or(usize::MAX);
     let mut text = Vec::new();
     let mut is_cut = false;
     while let Some(frame) = output.recv().await {
         text.extend(frame.bytes);
         let excess = text.len().saturating_sub(max_len);
-        is_cut |= excess > 0;
-        text.drain(..excess);
+        if excess > 0 {
+            text.drain(..excess);
+            is_cut = true;
+        }
     }
+
+    // The channel also closes when the reader fails, so its result has to be checked.
     reader.await.map_err(|_ended| ErrorCode::Stopping)??;
     Ok(JobOutputView { text: String::from_utf8_lossy(&text).into_owned(), is_cut })
 }
@@ -231,9 +269,11 @@ impl From<JobOutputError> for ApiError {
     }
 }
 
+/// Lists the labels that a job needs, in the form `label=value`.
 fn describe_needs(spec: &JobSpec) -> String {
-    let labels = spec.needs.iter().map(|(label, value)| format!("{label}={value}"));
-    labels.collect::<Vec<_>>().join(", ")
+    let labels: Vec<String> =
+        spec.needs.iter().map(|(label, value)| format!("{label}={value}")).collect();
+    labels.join(", ")
 }
 
 /// Returns the binary message for a piece of output.
@@ -248,5 +288,6 @@ pub(crate) fn to_message(frame: OutputFrame) -> Vec<u8> {
 /// Reads a binary message; `None` at the end of the output.
 pub fn from_message(message: &[u8]) -> Option<(JobStream, &[u8])> {
     let (number, bytes) = message.split_first()?;
-    Some((if *number == 1 { JobStream::Stdout } else { JobStream::Stderr }, bytes))
+    let stream = if *number == 1 { JobStream::Stdout } else { JobStream::Stderr };
+    Some((stream, bytes))
 }

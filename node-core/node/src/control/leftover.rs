@@ -1,4 +1,7 @@
 //! Commands about leftovers: files that agents and jobs wrote, and that no snapshot has.
+//!
+//! Leftovers are not replicated. They stay on the computer where they were written, so each command
+//! asks the reachable members for them.
 
 use std::cmp::Reverse;
 
@@ -22,11 +25,11 @@ use crate::{
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct ListLeftovers {
-    /// Only those of this agent and of its replicas.
+    /// Lists only the leftovers of this agent and of its replicas.
     pub agent: Option<Name>,
-    /// Only those of this job.
+    /// Lists only the leftovers of this job.
     pub job: Option<u64>,
-    /// Only those on this node.
+    /// Lists only the leftovers on this node.
     pub node: Option<NodeId>,
 }
 
@@ -58,9 +61,13 @@ pub(super) async fn download(control: &Control, request: DownloadLeftover) -> Ap
     let parts = &control.node.parts;
     let folder = local_folder(&request.folder)?;
     let target = folder.clone();
-    let check_result = parts.content.run(move |_| Ok(check_empty(&target)?)).await;
-    check_result.map_err(|error| unusable_folder(&folder, error))?;
+    parts
+        .content
+        .run(move |_| Ok(check_empty(&target)?))
+        .await
+        .map_err(|error| unusable_folder(&folder, error))?;
 
+    // The member that has the files puts them into its blob store, and this node fetches them.
     let leftover = find(control, &request.id).await?;
     let response = parts.rpc.query(leftover.node, &StoreLeftoverQuery(request.id)).await;
     let tree = outcome(&leftover, response)?;
@@ -70,10 +77,11 @@ pub(super) async fn download(control: &Control, request: DownloadLeftover) -> Ap
 pub(super) async fn remove(control: &Control, request: RemoveLeftover) -> ApiResult<()> {
     let leftover = find(control, &request.id).await?;
     let query = RemoveLeftoverQuery(request.id);
-    Ok(outcome(&leftover, control.node.parts.rpc.query(leftover.node, &query).await)?)
+    let response = control.node.parts.rpc.query(leftover.node, &query).await;
+    Ok(outcome(&leftover, response)?)
 }
 
-/// Asks `node`, or else all reachable members.
+/// Returns the matching leftovers of `node`, or else of all reachable members, newest first.
 async fn collect(
     control: &Control,
     node: Option<NodeId>,
@@ -82,12 +90,17 @@ async fn collect(
     let rpc = &control.node.parts.rpc;
     let mut nodes = rpc.peers();
     nodes.push(control.node.id());
-    nodes.retain(|member| node.is_none_or(|node| node == *member));
+    if let Some(node) = node {
+        nodes.retain(|member| *member == node);
+    }
 
     let mut leftovers = Vec::new();
-    for (node, views) in rpc.query_all(&nodes, query).await {
-        leftovers.extend(views.into_iter().flatten().map(|view| LeftoverView { node, ..view }));
+    for (member, response) in rpc.query_all(&nodes, query).await {
+        for view in response.unwrap_or_default() {
+            leftovers.push(LeftoverView { node: member, ..view });
+        }
     }
+
     leftovers.sort_by_key(|leftover| Reverse(leftover.at));
     leftovers
 }
@@ -95,16 +108,24 @@ async fn collect(
 /// Returns the leftover with an id. If two members claim the id, neither is believed.
 async fn find(control: &Control, id: &str) -> Result<LeftoverView, BackupError> {
     let query = LeftoversQuery { id: Some(id.to_owned()), ..LeftoversQuery::default() };
-    match &collect(control, None, &query).await[..] {
+    let matches = collect(control, None, &query).await;
+
+    match matches.as_slice() {
         [leftover] => Ok(leftover.clone()),
         _ => Err(BackupError::NoLeftover { id: id.to_owned() }),
     }
 }
 
+/// Interprets a member's response about `leftover`; `None` means that the member did not respond.
 fn outcome<T>(
     leftover: &LeftoverView,
     response: Option<Result<T, String>>,
 ) -> Result<T, BackupError> {
-    let result = response.unwrap_or_else(|| Err("their computer does not respond".to_owned()));
-    result.map_err(|reason| BackupError::Leftover { folder: leftover.folder.clone(), reason })
+    let reason = match response {
+        Some(Ok(value)) => return Ok(value),
+        Some(Err(reason)) => reason,
+        None => "their computer does not respond".to_owned(),
+    };
+
+    Err(BackupError::Leftover { folder: leftover.folder.clone(), reason })
 }

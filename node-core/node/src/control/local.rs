@@ -1,4 +1,7 @@
-//! In-process endpoint for the window: the same commands and frames, without a socket.
+//! In-process endpoint of the control interface.
+//!
+//! The desktop window runs in the same process as its node. Through this endpoint it gets the same
+//! commands and frames as a browser does, without a socket.
 
 use covey_os::task::{Task, TaskSet};
 use serde_json::Value;
@@ -19,6 +22,7 @@ pub struct Local {
 #[derive(Debug)]
 #[must_use = "dropping it ends the subscription"]
 pub struct Watching {
+    /// Task that passes the frames on. Dropping it aborts it.
     _reader: Task,
     viewport: Viewport,
 }
@@ -39,9 +43,13 @@ impl Local {
     pub async fn call(&self, command: String, arguments: Value) -> ApiResult<Value> {
         let control = self.control.clone();
         let (reply, response) = oneshot::channel();
-        // Sending the reply fails only if the caller has stopped waiting.
-        let call = async move { drop(reply.send(control.call(&command, arguments).await)) };
+        let call = async move {
+            let result = control.call(&command, arguments).await;
+            // Sending the reply fails only if the caller has stopped waiting.
+            let _ = reply.send(result);
+        };
         self.commands.spawn_on(call, &self.runtime);
+
         response.await.unwrap_or_else(|_stopped| Err(ErrorCode::Stopping.into()))
     }
 
@@ -58,9 +66,11 @@ impl Local {
         params: Value,
         mut sink: impl FnMut(Frame) -> bool + Send + 'static,
     ) -> ApiResult<Watching> {
+        // The reader must be spawned on the node's runtime, whichever thread calls this method.
         let _on_runtime = self.runtime.enter();
         let mut subscription = self.control.subscribe(id, topic, params)?;
         let viewport = subscription.viewport();
+
         let reader = Task::spawn(async move {
             while let Some(frame) = subscription.next().await {
                 if !sink(frame) {
@@ -68,6 +78,7 @@ impl Local {
                 }
             }
         });
+
         Ok(Watching { _reader: reader, viewport })
     }
 

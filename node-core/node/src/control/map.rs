@@ -1,4 +1,8 @@
-//! Commands about maps: maps and single jobs, with files of this computer.
+//! Commands about maps.
+//!
+//! A *map* runs one command line for each of many input files of this computer, each as a job of
+//! its own. A map without inputs is a single job. The handlers here build and check the plan of a
+//! map, and `work::maps` then submits the jobs and collects their results.
 
 use std::{collections::BTreeMap, path::PathBuf};
 
@@ -98,66 +102,82 @@ requests_with! {
 }
 
 pub(super) async fn start(control: &Control, request: StartMap) -> ApiResult<MapStarted> {
-    let StartMap {
-        name,
-        command,
-        inputs,
-        pattern,
-        files,
-        results,
-        node,
-        env,
-        secrets,
-        confinement,
-        memory_mib,
-        cpu_percent,
-    } = request;
-    let inputs = local_paths(&inputs)?;
+    let inputs = local_paths(&request.inputs)?;
+    let pattern = request.pattern;
+    let files = local_paths(&request.files)?;
+    let results = request.results.as_deref().map(local_folder).transpose()?;
+
+    let common = control.caller.restrict_job(JobSpec {
+        node: request.node,
+        env: request.env,
+        secrets: request.secrets,
+        confinement: request.confinement,
+        memory_mib: request.memory_mib,
+        cpu_percent: request.cpu_percent,
+        ..JobSpec::default()
+    })?;
     let mut plan = MapPlan {
-        name,
-        line: command,
+        name: request.name,
+        line: request.command,
         inputs: Vec::new(),
         prepared: None,
-        files: local_paths(&files)?,
-        results: results.as_deref().map(local_folder).transpose()?,
-        common: control.caller.restrict_job(JobSpec {
-            node,
-            env,
-            secrets,
-            confinement,
-            memory_mib,
-            cpu_percent,
-            ..JobSpec::default()
-        })?,
+        files,
+        results,
+        common,
     };
-    let preparation = spawn_blocking(move || -> Result<MapPlan, JobSetupError> {
+
+    prepare_and_start(control, move || {
         if !inputs.is_empty() || pattern.is_some() {
             plan.inputs = find_inputs(&inputs, pattern.as_deref())?;
         }
         plan.prepare()?;
         Ok(plan)
-    });
-    let plan = preparation.await.map_err(|_ended| ErrorCode::Stopping)?;
-    let plan = plan.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    })
+    .await
+}
+
+/// Runs `prepare` on a thread that may block, because it reads the disk, and starts the map that it
+/// has planned.
+async fn prepare_and_start(
+    control: &Control,
+    prepare: impl FnOnce() -> Result<MapPlan, JobSetupError> + Send + 'static,
+) -> ApiResult<MapStarted> {
+    let prepared = spawn_blocking(prepare).await.map_err(|_ended| ErrorCode::Stopping)?;
+    let plan = prepared.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+
     control.node.primitives().wait_for_group().await?;
-    Ok(MapStarted { map: control.node.parts.maps.add(plan).await? })
+    let map = control.node.parts.maps.add(plan).await?;
+    Ok(MapStarted { map })
 }
 
 pub(super) async fn preview(_: &Control, request: PreviewMap) -> ApiResult<MapPreviewView> {
-    let PreviewMap { command, inputs, pattern } = request;
-    let expansion = spawn_blocking(move || {
-        let mut plan = MapPlan { line: command, ..MapPlan::default() };
-        let mut expand = || -> Result<Vec<String>, String> {
-            let paths = local_paths(&inputs).map_err(|error| error.why.into_string())?;
-            plan.inputs =
-                find_inputs(&paths, pattern.as_deref()).map_err(|error| error.to_string())?;
-            plan.preview(PREVIEWED_COMMANDS).map_err(|error| error.to_string())
-        };
-        let result = expand();
-        let problem = result.as_ref().err().cloned();
-        MapPreviewView { total: plan.inputs.len(), commands: result.unwrap_or_default(), problem }
-    });
-    Ok(expansion.await.map_err(|_ended| ErrorCode::Stopping)?)
+    let view =
+        spawn_blocking(move || expand(request)).await.map_err(|_ended| ErrorCode::Stopping)?;
+    Ok(view)
+}
+
+/// Finds the inputs of a map, and expands its first commands. Blocks the thread.
+fn expand(request: PreviewMap) -> MapPreviewView {
+    let paths = match local_paths(&request.inputs) {
+        Ok(paths) => paths,
+        Err(error) => return failed_preview(0, error.why.into_string()),
+    };
+    let inputs = match find_inputs(&paths, request.pattern.as_deref()) {
+        Ok(inputs) => inputs,
+        Err(error) => return failed_preview(0, error.to_string()),
+    };
+
+    let total = inputs.len();
+    let plan = MapPlan { line: request.command, inputs, ..MapPlan::default() };
+    match plan.preview(PREVIEWED_COMMANDS) {
+        Ok(commands) => MapPreviewView { total, commands, problem: None },
+        Err(error) => failed_preview(total, error.to_string()),
+    }
+}
+
+/// Returns the preview of a map that has `total` inputs and cannot start.
+fn failed_preview(total: usize, problem: String) -> MapPreviewView {
+    MapPreviewView { total, commands: Vec::new(), problem: Some(problem) }
 }
 
 pub(super) async fn list(control: &Control, _: ListMaps) -> ApiResult<Vec<MapView>> {
@@ -173,12 +193,14 @@ pub(super) async fn items(control: &Control, request: ListMapItems) -> ApiResult
 pub(super) async fn cancel(control: &Control, request: CancelMap) -> ApiResult<()> {
     control.node.primitives().wait_for_group().await?;
     let maps = &control.node.parts.maps;
+
     // The open jobs are cancelled even if their submitter does not respond.
     let halted = maps.halt(request.map).await;
     let open_jobs = maps.open_jobs(request.map)?;
     for jobs in open_jobs.chunks(Tasks::MAX_SUBMISSION) {
         control.caller.task_client.cancel(jobs.to_vec()).await?;
     }
+
     Ok(halted?)
 }
 
@@ -189,12 +211,12 @@ pub(super) async fn resume(control: &Control, request: ResumeMap) -> ApiResult<(
 
 pub(super) async fn repeat(control: &Control, request: RepeatMap) -> ApiResult<MapStarted> {
     let plan = control.node.parts.maps.plan_to_repeat(request.map)?;
-    let preparation = spawn_blocking(move || plan.prepare().map(|()| plan));
-    let plan = preparation.await.map_err(|_ended| ErrorCode::Stopping)?;
-    let plan = plan.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
 
-    control.node.primitives().wait_for_group().await?;
-    Ok(MapStarted { map: control.node.parts.maps.add(plan).await? })
+    prepare_and_start(control, move || {
+        plan.prepare()?;
+        Ok(plan)
+    })
+    .await
 }
 
 fn local_paths(texts: &[String]) -> ApiResult<Vec<PathBuf>> {

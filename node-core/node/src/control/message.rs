@@ -1,4 +1,8 @@
 //! Commands that send messages to agents.
+//!
+//! A *call* waits for the agent's reply, whereas a *notification* only waits until it is in the
+//! agent's mailbox. Either can be broadcast to many agents. A call can also be *submitted*, which
+//! returns a handle at once, with which the reply is fetched later.
 
 mod topic;
 
@@ -56,8 +60,9 @@ impl CallAgent {
         let Self { name, method, params, timeout_ms, session, key, traceparent } = self;
         let actor = caller.acting_name(session)?;
         let timeout = call_timeout(timeout_ms, caller)?;
-        let call =
-            RpcCall::new(name, reject_reserved_method(method)?, encode_params(&params), timeout);
+        let method = reject_reserved_method(method)?;
+
+        let call = RpcCall::new(name, method, encode_params(&params), timeout);
         let trace = traceparent.or(caller.trace);
         Ok(RpcCall { actor, key: key.map(Into::into), trace, ..call })
     }
@@ -163,13 +168,17 @@ pub struct CallState {
 }
 
 pub(super) async fn call(caller: &Caller, request: CallAgent) -> ApiResult<CallAnswer> {
-    to_call_answer(&caller.messages().call(request.into_rpc_call(caller)?).await?)
+    let call = request.into_rpc_call(caller)?;
+    let reply = caller.messages().call(call).await?;
+    to_call_answer(&reply)
 }
 
 pub(super) async fn notify(caller: &Caller, request: NotifyAgent) -> ApiResult<Notified> {
-    let call = request.0.into_rpc_call(caller)?;
+    let NotifyAgent(message) = request;
+    let call = message.into_rpc_call(caller)?;
+
     let reply = caller.messages().call(RpcCall { expects_response: false, ..call }).await?;
-    Ok(Notified { node: reply.node, duration_us: micros(reply.took) })
+    Ok(Notified { node: reply.node, duration_us: reply.took.saturating_micros() })
 }
 
 pub(super) async fn broadcast(
@@ -179,6 +188,7 @@ pub(super) async fn broadcast(
     let Broadcast { names, capabilities, method, params, timeout_ms, session, notice } = request;
     let actor = caller.acting_name(session)?;
     let timeout = call_timeout(timeout_ms, caller)?;
+
     let messages = caller.messages();
     let names = match (names, capabilities) {
         (Some(names), None) => names,
@@ -190,33 +200,37 @@ pub(super) async fn broadcast(
             return Err(ErrorCode::BadArguments { reason }.into());
         }
     };
+
     let method: Arc<str> = reject_reserved_method(method)?.into();
     let params = encode_params(&params);
-    let expects_reply = !notice.unwrap_or(false);
-    let call = |name| {
+    let expects_response = !notice.unwrap_or(false);
+
+    send(messages, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
-        RpcCall {
-            actor: actor.clone(),
-            expects_response: expects_reply,
-            trace: caller.trace,
-            ..call
-        }
-    };
-    send(messages, names, call).await
+        RpcCall { actor: actor.clone(), expects_response, trace: caller.trace, ..call }
+    })
+    .await
 }
 
 pub(super) async fn submit(caller: &Caller, request: SubmitCall) -> ApiResult<CallHandle> {
-    Ok(CallHandle { handle: caller.messages().submit(request.call.into_rpc_call(caller)?)? })
+    let call = request.call.into_rpc_call(caller)?;
+    let handle = caller.messages().submit(call)?;
+    Ok(CallHandle { handle })
 }
 
 pub(super) async fn result(caller: &Caller, request: GetResult) -> ApiResult<CallState> {
     let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(0), CallAgent::MAX_TIMEOUT)?;
     let handle = request.handle;
-    let outcome = caller.messages().wait_for_result(handle, wait).await;
-    let outcome = outcome.ok_or_else(|| ErrorCode::UnknownCall { handle: handle.to_string() })?;
-    let pending = outcome.is_none();
-    let (answer, error) = outcome.map(split_result).unwrap_or_default();
-    Ok(CallState { pending, answer, error })
+
+    let Some(progress) = caller.messages().wait_for_result(handle, wait).await else {
+        return Err(ErrorCode::UnknownCall { handle: handle.to_string() }.into());
+    };
+    let Some(result) = progress else {
+        return Ok(CallState { pending: true, answer: None, error: None });
+    };
+
+    let (answer, error) = split_result(result);
+    Ok(CallState { pending: false, answer, error })
 }
 
 /// Sends all calls concurrently; returns the outcomes in the order of the agents' names.
@@ -230,13 +244,16 @@ async fn send(
     if names.len() > Messages::MAX_TARGETS {
         return Err(SendMessageError::TooMany.into());
     }
+
     let calls = names.iter().cloned().map(call).collect();
     let results = messages.call_all(calls).await;
-    let outcome = |(name, result)| {
+
+    let mut outcomes = Vec::with_capacity(names.len());
+    for (name, result) in names.into_iter().zip(results) {
         let (answer, error) = split_result(result);
-        TargetOutcome { name, answer, error }
-    };
-    Ok(names.into_iter().zip(results).map(outcome).collect())
+        outcomes.push(TargetOutcome { name, answer, error });
+    }
+    Ok(outcomes)
 }
 
 /// Returns the response or the error of a call that has ended.
@@ -251,14 +268,19 @@ fn split_result(
 
 /// Converts a reply; the value of a notification is `null`.
 fn to_call_answer(reply: &CallReply) -> ApiResult<CallAnswer> {
+    /// Error code of JSON-RPC 2.0 for invalid JSON.
+    const PARSE_ERROR: i64 = -32_700;
+
     let text: &[u8] = if reply.value.is_empty() { b"null" } else { &reply.value };
-    // Parsing should not fail, because the host has already rejected output of an agent that is not
-    // JSON.
+
+    // Parsing should not fail, because the runner has already rejected any output of an agent that
+    // is not JSON.
     let value = serde_json::from_slice(text).map_err(|error| {
         let message = format!("an answer that is no JSON: {error}");
-        ErrorCode::AgentError { rpc_code: -32_700, message, data: None }
+        ErrorCode::AgentError { rpc_code: PARSE_ERROR, message, data: None }
     })?;
-    Ok(CallAnswer { value, node: reply.node, duration_us: micros(reply.took) })
+
+    Ok(CallAnswer { value, node: reply.node, duration_us: reply.took.saturating_micros() })
 }
 
 /// Returns the timeout of a call; rejects values out of range.
@@ -268,6 +290,7 @@ fn call_timeout(timeout_ms: Option<u64>, caller: &Caller) -> ApiResult<Duration>
     if timeout.is_zero() || timeout > CallAgent::MAX_TIMEOUT {
         return Err(ErrorCode::bad_value("timeout_ms", timeout.as_millis().to_string()).into());
     }
+
     Ok(timeout)
 }
 
@@ -277,6 +300,7 @@ pub(super) fn reject_reserved_method(method: String) -> ApiResult<String> {
         let reason = format!("only nodes send {method:?}");
         return Err(ErrorCode::BadArguments { reason }.into());
     }
+
     Ok(method)
 }
 
@@ -287,8 +311,4 @@ fn encode_params(params: &serde_json::Value) -> Bytes {
 
 fn json(value: &serde_json::Value) -> Bytes {
     value.to_string().into_bytes().into()
-}
-
-fn micros(duration: Duration) -> u64 {
-    duration.saturating_micros()
 }

@@ -1,4 +1,8 @@
 //! Commands to read metrics of nodes and agents.
+//!
+//! Each node stores what it has measured itself, so a command asks the members for their histories
+//! and combines the responses. The requested time range is called a *window*, and is divided into
+//! *steps* of equal length. A series has one value for each step.
 
 mod export;
 mod history;
@@ -121,17 +125,25 @@ pub struct HeatRow {
 }
 
 pub(super) async fn list(control: &Control, _: ListMetrics) -> ApiResult<Vec<MetricRow>> {
-    let now = now(control, GetMetricsNow::default()).await?;
-    let values = now.iter().flat_map(|row| &row.values).map(|value| value.metric);
-    let agent_defined_metrics: BTreeSet<Metric> =
-        values.filter(|metric| matches!(metric, Metric::Own(_))).collect();
-    let row = |metric: Metric| MetricRow {
-        metric,
-        subject_kind: metric.subject_kind(),
-        unit: metric.unit(),
-        description: metric.doc().to_owned(),
-    };
-    Ok(Metric::ALL.iter().copied().chain(agent_defined_metrics).map(row).collect())
+    // The metrics that agents define themselves are only known from their latest values.
+    let latest = now(control, GetMetricsNow::default()).await?;
+    let agent_defined_metrics: BTreeSet<Metric> = latest
+        .iter()
+        .flat_map(|row| &row.values)
+        .map(|value| value.metric)
+        .filter(|metric| matches!(metric, Metric::Own(_)))
+        .collect();
+
+    let mut rows = Vec::new();
+    for metric in Metric::ALL.iter().copied().chain(agent_defined_metrics) {
+        rows.push(MetricRow {
+            metric,
+            subject_kind: metric.subject_kind(),
+            unit: metric.unit(),
+            description: metric.doc().to_owned(),
+        });
+    }
+    Ok(rows)
 }
 
 /// Returns the requested metrics, or by default all metrics of that kind of subject. Fails for a
@@ -140,10 +152,15 @@ fn select_metrics(
     metrics: Option<Vec<Metric>>,
     subject_kind: MetricSubject,
 ) -> ApiResult<Vec<Metric>> {
-    let all_metrics = || {
-        Metric::ALL.iter().copied().filter(|metric| metric.subject_kind() == subject_kind).collect()
+    let Some(metrics) = metrics else {
+        let all_metrics = Metric::ALL
+            .iter()
+            .copied()
+            .filter(|metric| metric.subject_kind() == subject_kind)
+            .collect();
+        return Ok(all_metrics);
     };
-    let metrics: Vec<Metric> = metrics.unwrap_or_else(all_metrics);
+
     if let Some(mismatch) = metrics.iter().find(|metric| metric.subject_kind() != subject_kind) {
         return Err(ErrorCode::bad_value("metrics", mismatch.name()).into());
     }
@@ -160,29 +177,40 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
             return Err(ErrorCode::bad_value("subject", subject.kind()).into());
         }
     };
+
     let own = metrics.is_none();
     let request = HistoryRequest { sources, window, metrics: select_metrics(metrics, kind)?, own };
     let histories = request.read(control, subject.node()).await?;
 
-    // An agent of its own may have a name like that of a replica.
+    // An unrelated agent may be named like a replica, such as `web.2`, and must not be counted.
     let views = control.view_now().await?;
-    let others = views
+    let unrelated_agents: BTreeSet<_> = views
         .agents
         .iter()
-        .filter(|row| row.replica_of.is_none() && Some(&row.id) != subject.agent());
-    let others: BTreeSet<_> = others.map(|row| MetricSource::Agent(row.id.clone())).collect();
+        .filter(|row| row.replica_of.is_none() && Some(&row.id) != subject.agent())
+        .map(|row| MetricSource::Agent(row.id.clone()))
+        .collect();
+
     let records = histories.iter().flat_map(MemberHistory::records);
     let sum = SeriesSum::new(window, records, |source| match subject.agent() {
-        Some(service) => replica_number(source, service).filter(|_| !others.contains(source)),
+        Some(_) if unrelated_agents.contains(source) => None,
+        Some(service) => replica_number(source, service),
+        // A node counts as a single replica.
         None => Some(1),
     });
 
-    let custom = sum.metrics().into_iter().filter(|metric| !request.metrics.contains(metric));
-    let metrics = request.metrics.iter().copied().chain(custom);
+    // The selected metrics come first, followed by any that the agent reports itself.
+    let mut series: Vec<_> = request.metrics.iter().map(|metric| sum.view(*metric)).collect();
+    for metric in sum.metrics() {
+        if !request.metrics.contains(&metric) {
+            series.push(sum.view(metric));
+        }
+    }
+
     Ok(MetricsRead {
         from: window.start_time(),
         step_s: window.step,
-        series: metrics.map(|metric| sum.view(metric)).collect(),
+        series,
         silent: history::missing(&histories),
     })
 }
@@ -192,30 +220,43 @@ pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatV
     if metric.subject_kind() != MetricSubject::Node {
         return Err(ErrorCode::bad_value("metric", metric.name()).into());
     }
+
     let window = window::until_now(clock::wall(), span_s, step_s)?;
     let request =
         HistoryRequest { sources: SeriesSources::Node, window, metrics: vec![metric], own: false };
 
-    let row = |history: MemberHistory| HeatRow {
-        values: SeriesSum::of(window, history.records(), &MetricSource::Node).view(metric).mean,
-        answered: history.is_from_member(),
-        node: history.node,
-        name: history.name,
-    };
-    let rows = request.read(control, None).await?.into_iter().map(row).collect();
-    let from = window.start_time();
-    let step_s = window.step;
-    let steps = window.count;
-    Ok(HeatView { metric, from, step_s, steps, rows })
+    let mut rows = Vec::new();
+    for history in request.read(control, None).await? {
+        let series = SeriesSum::of(window, history.records(), &MetricSource::Node).view(metric);
+        rows.push(HeatRow {
+            values: series.mean,
+            answered: history.is_from_member(),
+            node: history.node,
+            name: history.name,
+        });
+    }
+
+    Ok(HeatView {
+        metric,
+        from: window.start_time(),
+        step_s: window.step,
+        steps: window.count,
+        rows,
+    })
 }
 
-/// Returns the id and the name of every member that is up.
-pub(super) async fn live_members(control: &Control) -> ApiResult<Vec<(NodeId, String)>> {
+/// Returns the members that are up.
+pub(super) async fn live_members(control: &Control) -> ApiResult<Vec<NodeId>> {
     let views = control.view_now().await?;
-    let live_nodes = views.nodes.iter().filter(|node| {
-        matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
-    });
-    Ok(live_nodes.map(|node| (node.id, node.name.clone())).collect())
+    let members = views
+        .nodes
+        .iter()
+        .filter(|node| {
+            matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
+        })
+        .map(|node| node.id)
+        .collect();
+    Ok(members)
 }
 
 /// Queries all members that are up; `None` marks a member without a response.
@@ -223,7 +264,6 @@ pub(super) async fn query_present<Q: PeerQuery>(
     control: &Control,
     query: &Q,
 ) -> ApiResult<Vec<(NodeId, Option<Q::Response>)>> {
-    let nodes: Vec<NodeId> =
-        live_members(control).await?.into_iter().map(|(node, _)| node).collect();
+    let nodes = live_members(control).await?;
     Ok(control.node.parts.rpc.query_all(&nodes, query).await)
 }

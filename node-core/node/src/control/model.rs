@@ -1,5 +1,10 @@
-//! Commands about models.
+//! Commands that list language models and chat with them.
+//!
+//! A model server, such as Ollama, is *shared* with the cluster by an agent that stands for it. The
+//! catalog lists the models of all shared servers. It also has *offers*: servers that run on this
+//! computer and are not shared yet, each with the specification that would share it.
 
+use covey_node_logic::node::AgentView;
 use covey_types::{
     Name, NodeId,
     account::Account,
@@ -107,18 +112,41 @@ pub struct ChatMessage {
 }
 
 pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCatalog> {
-    let own_id = control.node.id();
+    let uses = model_uses(control);
+    let models = model_rows(control);
+    let offers = find_offers(control).await?;
+
     let registry = &control.node.parts.models;
-    let reports = registry.reports().into_iter().chain([(own_id, registry.report())]);
-    let uses = reports.flat_map(|(node, report)| {
-        report.uses.into_iter().map(move |(user, usage)| ModelUse { node, user, usage })
-    });
-    let uses = uses.collect();
-    let mut models = Vec::new();
-    for (model, (_, agents)) in registry.list() {
-        models.extend(agents.into_iter().filter_map(|agent| {
-            let standing = registry.standing(&agent, &model)?;
-            Some(ModelRow {
+    let aliases =
+        registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models }).collect();
+    Ok(ModelCatalog { models, uses, offers, aliases })
+}
+
+/// Returns the usage that the other members have reported, followed by the usage on this node.
+fn model_uses(control: &Control) -> Vec<ModelUse> {
+    let registry = &control.node.parts.models;
+    let mut reports = registry.reports();
+    reports.push((control.node.id(), registry.report()));
+
+    let mut uses = Vec::new();
+    for (node, report) in reports {
+        for (user, usage) in report.uses {
+            uses.push(ModelUse { node, user, usage });
+        }
+    }
+    uses
+}
+
+/// Returns one row for each model on each shared server.
+fn model_rows(control: &Control) -> Vec<ModelRow> {
+    let registry = &control.node.parts.models;
+
+    let mut rows = Vec::new();
+    for (model, (_created, agents)) in registry.list() {
+        for agent in agents {
+            let Some(standing) = registry.standing(&agent, &model) else { continue };
+
+            rows.push(ModelRow {
                 model: model.clone(),
                 node: control.node.lookup(&agent).map(|route| route.node),
                 is_used_up: registry.is_used_up(&agent),
@@ -131,39 +159,55 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
                 is_loaded: standing.facts.is_loaded,
                 context_tokens: standing.facts.context_tokens,
                 conflict: standing.conflict,
-            })
-        }));
+            });
+        }
     }
+
+    rows
+}
+
+/// Looks for model servers on this computer that no agent shares yet.
+async fn find_offers(control: &Control) -> ApiResult<Vec<ModelOffer>> {
     let views = control.view_now().await?;
-    let is_taken = |name: &Name| {
-        let mut names =
-            views.agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id));
-        names.any(|agent_name| agent_name == name)
-    };
-    let is_shared = |port: u16| {
-        let mut agents = views.agents.iter().filter(|agent| agent.node == Some(own_id));
-        let urls = ["127.0.0.1", "localhost"].map(|host| format!("http://{host}:{port}/v1"));
-        agents.any(|agent| {
-            matches!(&agent.runtime, Runtime::Endpoint { url: Some(url), .. } if urls.contains(url))
-        })
-    };
-    let mut servers = if control.node.parts.is_isolated {
-        Vec::new()
-    } else {
-        registry.find(&control.node.parts.host, &views.agents).await
-    };
-    servers.retain(|server| !is_shared(server.port));
-    let offers = servers.into_iter().filter_map(|server| offer(server, is_taken));
-    let aliases = registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models });
-    Ok(ModelCatalog { models, uses, offers: offers.collect(), aliases: aliases.collect() })
+    let parts = &control.node.parts;
+    if parts.is_isolated {
+        return Ok(Vec::new());
+    }
+
+    let servers = parts.models.find(&parts.host, &views.agents).await;
+    let offers = servers
+        .into_iter()
+        .filter(|server| !is_shared_by_url(&views.agents, control.node.id(), server.port))
+        .filter_map(|server| offer(server, |name| is_name_taken(&views.agents, name)))
+        .collect();
+    Ok(offers)
+}
+
+/// Whether an agent on `node` already points to the local server at `port` with its URL.
+fn is_shared_by_url(agents: &[AgentView], node: NodeId, port: u16) -> bool {
+    let urls = ["127.0.0.1", "localhost"].map(|host| format!("http://{host}:{port}/v1"));
+
+    agents.iter().any(|agent| match &agent.runtime {
+        Runtime::Endpoint { url: Some(url), .. } => agent.node == Some(node) && urls.contains(url),
+        _ => false,
+    })
+}
+
+fn is_name_taken(agents: &[AgentView], name: &Name) -> bool {
+    agents.iter().any(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id) == name)
 }
 
 /// Describes the agent that shares a server, under the first free name.
 fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelOffer> {
     let FoundServer { software, port, models, needs_key } = server;
+
+    // The candidates are, for example, `ollama`, `ollama-2`, `ollama-3` and so on.
     let numbered = (2..=AgentSpec::MAX_REPLICAS).map(|number| format!("{software}-{number}"));
-    let mut names = [software.to_owned()].into_iter().chain(numbered);
-    let name = names.find_map(|name| Name::new(&name).ok().filter(|name| !is_taken(name)))?;
+    let name = std::iter::once(software.to_owned())
+        .chain(numbered)
+        .filter_map(|text| Name::new(&text).ok())
+        .find(|name| !is_taken(name))?;
+
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port, url: None });
     if needs_key {
         // Only an agent with a URL adds a key to its requests.
@@ -175,14 +219,19 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
         spec.ports.push(Port { protocol: PortProtocol::Openai, ..Port::default() });
     }
     spec.placement.strategy = PlacementStrategy::Pinned;
+
     let models = models.into_iter().map(|model| model.id).collect();
     Some(ModelOffer { software: software.to_owned(), port, models, spec })
 }
 
 pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<ModelAnswer> {
     let gateway = control.node.parts.gateway.with_own_connections();
-    let reply = gateway.chat(&to_json(&chat), Account::Owner(control.node.id()), None).await;
-    let reply = reply.map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+    let account = Account::Owner(control.node.id());
+    let reply = gateway
+        .chat(&to_json(&chat), account, None)
+        .await
+        .map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+
     Ok(ModelAnswer { text: reply.text, agent: reply.server.agent, node: reply.server.node })
 }
 

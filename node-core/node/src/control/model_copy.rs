@@ -1,4 +1,7 @@
 //! Commands that copy models between computers.
+//!
+//! The receiving computer drives a copy and knows its progress. These commands only choose the
+//! possible sources, and pass the request on to the receiver.
 
 use std::path::Path;
 
@@ -50,32 +53,52 @@ pub struct CancelModelCopy {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ModelCopyList {
     pub copies: Vec<ModelCopyView>,
-    /// Computers that have answered. The copies to all further computers are missing.
+    /// Computers that have answered. Copies to any other computer are missing from the list.
     pub nodes: Vec<NodeId>,
 }
 
 pub(super) async fn copy(control: &Control, request: CopyModel) -> ApiResult<ModelCopyView> {
     let CopyModel { model: name, from, to } = request;
     let to = to.unwrap_or_else(|| control.node.id());
-    let tagged_name = format!("{name}:latest");
-    let rows = model::list(control, ListModels {}).await?.models.into_iter();
-    let mut sources: Vec<CopySource> = rows
-        .filter(|row| !row.is_hosted && (row.model == name || row.model == tagged_name))
-        .filter_map(|row| {
-            let node = row.node.filter(|node| from.is_none_or(|from| from == *node))?;
-            let item = SourceItem::Served { agent: row.agent, model: row.model };
-            Some(CopySource { node, item })
-        })
-        .collect();
+
+    let mut sources = find_sources(control, &name, from).await?;
     if sources.is_empty() {
         let place = if from.is_some() { " on the sending computer" } else { "" };
         return Err(rejection(format!("no reachable server{place} has the model {name}")));
     }
+
     sources.retain(|source| source.node != to);
     if sources.is_empty() {
         return Err(rejection(format!("the receiving computer has {name} already")));
     }
+
     start(control, to, sources).await
+}
+
+/// Returns the reachable servers that have the model `name`, on the node `from` if one is given.
+async fn find_sources(
+    control: &Control,
+    name: &str,
+    from: Option<NodeId>,
+) -> ApiResult<Vec<CopySource>> {
+    let tagged_name = format!("{name}:latest");
+    let catalog = model::list(control, ListModels {}).await?;
+
+    let mut sources = Vec::new();
+    for row in catalog.models {
+        // A hosted API has no files that could be copied.
+        let has_files = !row.is_hosted && (row.model == name || row.model == tagged_name);
+
+        if has_files
+            && let Some(node) = row.node
+            && from.is_none_or(|from| from == node)
+        {
+            let item = SourceItem::Served { agent: row.agent, model: row.model };
+            sources.push(CopySource { node, item });
+        }
+    }
+
+    Ok(sources)
 }
 
 pub(super) async fn copy_file(
@@ -91,8 +114,11 @@ pub(super) async fn copy_file(
     if to == node {
         return Err(rejection("the file is on the receiving computer already".to_owned()));
     }
-    let offered = control.node.parts.model_copies.offer(to, path.clone()).await;
-    offered.map_err(|error| rejection(error.to_string()))?;
+
+    // The receiver may read the file only after this node has offered it.
+    let copies = &control.node.parts.model_copies;
+    copies.offer(to, path.clone()).await.map_err(|error| rejection(error.to_string()))?;
+
     start(control, to, vec![CopySource { node, item: SourceItem::File { path } }]).await
 }
 
@@ -100,12 +126,14 @@ pub(super) async fn list(control: &Control, _: ListModelCopies) -> ApiResult<Mod
     let parts = &control.node.parts;
     let mut list =
         ModelCopyList { copies: parts.model_copies.views(), nodes: vec![control.node.id()] };
+
     for (node, copies) in parts.rpc.query_all(&parts.rpc.peers(), &CopiesQuery).await {
         if let Some(copies) = copies {
             list.nodes.push(node);
             list.copies.extend(copies.into_iter().filter(|copy| copy.to == node));
         }
     }
+
     Ok(list)
 }
 
@@ -116,6 +144,7 @@ pub(super) async fn cancel(control: &Control, request: CancelModelCopy) -> ApiRe
     response.map_err(|error| rejection(error.to_string()))
 }
 
+/// Asks the receiver `to` to fetch a model from one of `sources`.
 async fn start(
     control: &Control,
     to: NodeId,

@@ -1,4 +1,7 @@
-//! Commands about the keys with which people and programs use the models, on every member.
+//! Commands about the API keys with which people and programs use the cluster's models.
+//!
+//! A key is valid on every member, and may have a budget of tokens. The cluster stores only the
+//! hash of its secret, so the secret is shown just once, when the key is created.
 
 use covey_node_logic::{
     Command,
@@ -29,8 +32,8 @@ const MAX_KEYS: usize = 100;
 pub struct AddModelKey {
     /// Name of the person or program, unique in the cluster.
     pub name: Name,
-    /// Account whose reservations the key uses; by default that of this node's owner. The account
-    /// of another owner needs an admin.
+    /// Account whose reservations the key uses; default: the account of this node's owner. Only an
+    /// admin may choose the account of another owner.
     pub account: Option<Account>,
     /// Limit of the key; `None` for no limit.
     pub budget: Option<TokenBudget>,
@@ -70,8 +73,11 @@ pub struct ModelKeyView {
     /// Time of the creation, in milliseconds since the Unix epoch.
     pub created: Wall,
     pub status: ModelKeyStatus,
+    /// Tokens used today.
     pub day_tokens: u64,
+    /// Tokens used in this month.
     pub month_tokens: u64,
+    /// Requests made in this month.
     pub month_requests: u64,
 }
 
@@ -98,6 +104,7 @@ pub(super) async fn add(control: &Control, request: AddModelKey) -> ApiResult<Ne
     if !account.is_payable() || account == Account::Fees {
         return Err(invalid(format!("the account {account} cannot have a key")));
     }
+
     let existing = keys(control).await?;
     if existing.iter().any(|state| state.key.name == name) {
         return Err(invalid(format!("{name} has a key already")));
@@ -105,10 +112,12 @@ pub(super) async fn add(control: &Control, request: AddModelKey) -> ApiResult<Ne
     if existing.len() >= MAX_KEYS {
         return Err(invalid(format!("a cluster has at most {MAX_KEYS} keys: revoke one first")));
     }
+
     let secret =
         new_secret().map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
     let key = ModelKey { name, hash: hash_of_secret(&secret), account, budget };
     change(control, ModelKeyCommand::Add(Box::new(key))).await?;
+
     Ok(NewModelKey { key: secret, addresses: addresses(control) })
 }
 
@@ -130,13 +139,23 @@ async fn keys(control: &Control) -> ApiResult<Vec<ModelKeyState>> {
     Ok(control.node.read(|node| node.model_keys(today())).await?)
 }
 
-/// Returns the keys of a name. Two partitions may have given the name twice.
+/// Returns the keys with this name. There can be several, because both sides of a partition may
+/// have created one.
 async fn ids_of(control: &Control, name: &Name) -> ApiResult<Vec<ModelKeyId>> {
-    let named = keys(control).await?.into_iter().filter(|state| state.key.name == *name);
-    let ids: Vec<ModelKeyId> = named.map(|state| ModelKeyId::of(&state.key.hash)).collect();
-    if ids.is_empty() { Err(invalid(format!("{name} has no key for the models"))) } else { Ok(ids) }
+    let ids: Vec<ModelKeyId> = keys(control)
+        .await?
+        .into_iter()
+        .filter(|state| state.key.name == *name)
+        .map(|state| ModelKeyId::of(&state.key.hash))
+        .collect();
+    if ids.is_empty() {
+        return Err(invalid(format!("{name} has no key for the models")));
+    }
+
+    Ok(ids)
 }
 
+/// Executes `command`, and tells the part of this node that serves models about the change.
 async fn change(control: &Control, command: ModelKeyCommand) -> ApiResult<()> {
     control.execute(Command::ModelKey(command)).await?;
     control.node.parts.models.keys().notify();
@@ -147,20 +166,27 @@ async fn change(control: &Control, command: ModelKeyCommand) -> ApiResult<()> {
 fn addresses(control: &Control) -> Vec<String> {
     let parts = &control.node.parts;
     let mut addresses = parts.gateway.model_addresses();
+    if addresses.is_empty() {
+        return addresses;
+    }
+
     let host = panel_host(control.node.id());
-    if !addresses.is_empty() && parts.https.certificates().for_host(&host, clock::wall()).is_some()
-    {
+    let has_certificate = parts.https.certificates().for_host(&host, clock::wall()).is_some();
+    if has_certificate {
         addresses.insert(0, format!("https://{host}:{}", Port::HTTPS));
     }
     addresses
 }
 
 fn view_of(state: ModelKeyState) -> ModelKeyView {
-    let status = match (state.is_void, state.exhausted_budget()) {
-        (true, _) => ModelKeyStatus::Void,
-        (false, Some(_)) => ModelKeyStatus::UsedUp,
-        (false, None) => ModelKeyStatus::Active,
+    let status = if state.is_void {
+        ModelKeyStatus::Void
+    } else if state.exhausted_budget().is_some() {
+        ModelKeyStatus::UsedUp
+    } else {
+        ModelKeyStatus::Active
     };
+
     let ModelKeyState { key: ModelKey { name, account, budget, .. }, created, usage, .. } = state;
     ModelKeyView {
         name,

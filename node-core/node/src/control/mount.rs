@@ -1,4 +1,7 @@
 //! Commands for the mounts of stacks: their classes and their protection.
+//!
+//! A *stack* is an agent that consists of containers, and its mounts are their volumes and bound
+//! folders. The *class* of a mount decides whether Covey protects its files with snapshots.
 
 use covey_import::{ImportNotes, ImportPlan, ImportScope, ImportedAgent};
 use covey_types::{
@@ -45,11 +48,14 @@ pub(super) async fn classify(control: &Control, request: ClassifyImport) -> ApiR
 pub(super) async fn list(control: &Control, request: ListMounts) -> ApiResult<Vec<MountView>> {
     let spec = spec_of(control, request.name.clone()).await?;
     let Runtime::Project(project) = &spec.runtime else { return Ok(Vec::new()) };
+
     Ok(protection::mounts(&control.node, &request.name, project).await?)
 }
 
 pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiResult<()> {
     let SetMountClass { name, source, class } = request;
+
+    // The change is applied as an import of this one agent, which replaces the present version.
     let mut agent = ImportedAgent::new(name.to_string(), spec_of(control, name).await?);
     agent.mount_choices.insert(source, class);
     let plan = ImportPlan {
@@ -61,12 +67,16 @@ pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiR
 
     let commands = Box::new(control.clone());
     let outcomes = Box::pin(apply::run(commands, &control.data, plan, true, &[])).await?;
-    let failure = outcomes.into_iter().find_map(|outcome| outcome.error);
-    failure.map_or(Ok(()), |reason| Err(ErrorCode::BadArguments { reason }.into()))
+
+    match outcomes.into_iter().find_map(|outcome| outcome.error) {
+        Some(reason) => Err(ErrorCode::BadArguments { reason }.into()),
+        None => Ok(()),
+    }
 }
 
 async fn spec_of(control: &Control, name: Name) -> ApiResult<AgentSpec> {
     let agent = name.clone();
-    let spec = control.node.read(move |node| node.spec(&agent).map(|it| AgentSpec::clone(it)));
-    Ok(spec.await?.ok_or(ErrorCode::UnknownAgent { name })?)
+    let spec =
+        control.node.read(move |node| node.spec(&agent).map(|spec| AgentSpec::clone(spec))).await?;
+    spec.ok_or_else(|| ErrorCode::UnknownAgent { name }.into())
 }

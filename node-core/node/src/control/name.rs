@@ -1,8 +1,12 @@
-//! Commands about names.
+//! Commands about the name registry.
+//!
+//! The registry maps each name to the node that owns it, together with searchable metadata. In a
+//! namespace with the backend `consensus`, ownership is a lease in the Raft log. Only such names
+//! have fencing tokens, and can be looked up linearizably.
 
 use std::time::Duration;
 
-use covey_cluster_logic::{cluster_state::ClusterState, name_leases::NameLease};
+use covey_cluster_logic::name_leases::NameLease;
 use covey_node_logic::{
     Command, CommandError, CommandOutcome,
     name_registry::{NameCommand, NameCount, NamePage, NameQuery, NameTerm},
@@ -130,16 +134,19 @@ const MAX_NAMES: usize = 1_000;
 
 pub(super) async fn register(control: &Control, request: Register) -> ApiResult<NameOutcomes> {
     check_name_count(request.names.len())?;
+
     let requested_names: Vec<Name> = request.names.iter().map(|claim| claim.name.clone()).collect();
     let names = request.names.into_iter().map(|claim| (claim.name, claim.metadata)).collect();
     let command = match request.holder {
         None => Command::Register { names },
         Some(holder) => Command::Name(NameCommand::RegisterFor { holder, names }),
     };
+
     let command_outcome = control.command(command).await?;
     let CommandOutcome::Names(outcomes) = command_outcome else {
         return Err(unexpected(&command_outcome));
     };
+
     Ok(NameOutcomes {
         tokens: requested_names.iter().map(|name| token(control, name)).collect(),
         outcomes: outcomes.into_iter().map(|outcome| outcome.err().map(Into::into)).collect(),
@@ -148,18 +155,18 @@ pub(super) async fn register(control: &Control, request: Register) -> ApiResult<
 
 /// Returns the fencing token of a name that this node holds.
 fn token(control: &Control, name: &Name) -> Option<u64> {
-    let node = &control.node;
-    node.lookup(name).filter(|route| route.node == node.id())?.token
+    let route = control.node.lookup(name)?;
+    if route.node == control.node.id() { route.token } else { None }
 }
 
 pub(super) async fn deregister(control: &Control, request: Deregister) -> ApiResult<()> {
     check_name_count(request.names.len())?;
-    let outcome = control.command(Command::Deregister { names: request.names }).await?;
-    if matches!(outcome, CommandOutcome::Done) {
-        return Ok(());
+
+    match control.command(Command::Deregister { names: request.names }).await? {
+        CommandOutcome::Done => Ok(()),
+        CommandOutcome::Names(outcomes) => combine_release_outcomes(outcomes),
+        other => Err(unexpected(&other)),
     }
-    let CommandOutcome::Names(outcomes) = outcome else { return Err(unexpected(&outcome)) };
-    combine_release_outcomes(outcomes)
 }
 
 /// Combines the outcomes of releasing several names. Returns the first error, whose text states how
@@ -168,14 +175,12 @@ fn combine_release_outcomes(outcomes: Vec<Result<(), CommandError>>) -> ApiResul
     let total = outcomes.len();
     let released_count = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     let Some(error) = outcomes.into_iter().find_map(Result::err) else { return Ok(()) };
-    let error = ApiError::from(error);
-    if released_count == 0 {
-        return Err(error);
+
+    let mut error = ApiError::from(error);
+    if released_count > 0 {
+        error.what = format!("{released_count} of {total} names were released.").into();
     }
-    Err(ApiError {
-        what: format!("{released_count} of {total} names were released.").into(),
-        ..error
-    })
+    Err(error)
 }
 
 pub(super) async fn lookup(control: &Control, request: Lookup) -> ApiResult<Option<NameHolder>> {
@@ -183,8 +188,9 @@ pub(super) async fn lookup(control: &Control, request: Lookup) -> ApiResult<Opti
     if linearizable {
         return lookup_linearizable(control, name).await;
     }
-    let holder = control.node.lookup(&name);
-    Ok(holder.map(|Route { node, epoch, token }| NameHolder { node, epoch, token, index: None }))
+
+    let Some(Route { node, epoch, token }) = control.node.lookup(&name) else { return Ok(None) };
+    Ok(Some(NameHolder { node, epoch, token, index: None }))
 }
 
 /// Reads the owner of a name from the Raft log, linearizably.
@@ -195,15 +201,14 @@ async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<
         let value = "true, where consensus does not keep the names";
         return Err(ErrorCode::bad_value("linearizable", value).into());
     }
+
     let consensus = &control.caller.primitives.consensus;
-    let read_lease = |state: &ClusterState| state.name_leases().get(&name).cloned();
-    let (lease, index) = consensus.read_all(Freshness::Linearizable, read_lease).await?;
-    Ok(lease.map(|NameLease { node, token, .. }| NameHolder {
-        node,
-        epoch: Epoch(0),
-        token: Some(token),
-        index: Some(index),
-    }))
+    let (lease, index) = consensus
+        .read_all(Freshness::Linearizable, |state| state.name_leases().get(&name).cloned())
+        .await?;
+
+    let Some(NameLease { node, token, .. }) = lease else { return Ok(None) };
+    Ok(Some(NameHolder { node, epoch: Epoch(0), token: Some(token), index: Some(index) }))
 }
 
 pub(super) async fn search(caller: &Caller, query: NameQuery) -> ApiResult<NamePage> {
@@ -227,25 +232,30 @@ pub(super) async fn deregister_matching(
     control: &Control,
     request: DeregisterMatching,
 ) -> ApiResult<NamesReleased> {
+    // An empty filter would match, and release, every name of this node.
     if request.terms.is_empty() {
         return Err(ErrorCode::bad_value("terms", "none").into());
     }
+
     let query = NameQuery::all(request.terms);
     let command = NameCommand::DeregisterMatching { query };
     let outcome = control.command(Command::Name(command)).await?;
     let CommandOutcome::Name(NameOutcome::Count(count)) = outcome else {
         return Err(unexpected(&outcome));
     };
+
     Ok(NamesReleased { count })
 }
 
 pub(super) async fn set(control: &Control, request: SetName) -> ApiResult<Revision> {
     let SetName { name, expected, metadata } = request;
     let command = NameCommand::SetMetadata { name, expected, metadata };
+
     let outcome = control.command(Command::Name(command)).await?;
     let CommandOutcome::Name(NameOutcome::Revision(revision)) = outcome else {
         return Err(unexpected(&outcome));
     };
+
     Ok(Revision { revision })
 }
 

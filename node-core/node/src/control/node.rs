@@ -1,10 +1,14 @@
 //! Commands about this node and about members.
+//!
+//! Most handlers pass a single command to the node's state machine. Revoking a member and stopping
+//! this node take more care: they first check that no data would be lost, and hand the agents over
+//! to other members, with the help of `operations::retire`.
 
 use std::collections::BTreeMap;
 
 use covey_node_logic::{
     Command,
-    node::{FailoverTargetView, NodeState, NodeView, SuccessionView},
+    node::{FailoverTargetView, NodeState, SuccessionView},
     problems::Operation,
 };
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
@@ -128,22 +132,35 @@ pub struct WakeNode {
 }
 
 pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResult<()> {
-    precondition::check(&control.node, Operation::Retire(request.node), request.force).await?;
-    if request.lost {
+    let RevokeMember { node: member, force, lost } = request;
+    precondition::check(&control.node, Operation::Retire(member), force).await?;
+
+    if lost {
         // A thief must not be able to delay the removal, or to hand over forged data.
-        control.execute(Command::Revoke { node: request.node }).await?;
+        control.execute(Command::Revoke { node: member }).await?;
         return control.execute(Command::UninviteAll).await;
     }
-    precondition::check_hand_over(drain::drain(&control.node, request.node).await, request.force)?;
-    let is_alive = |node: &NodeView| node.id == request.node && node.state == NodeState::Alive;
-    let has_reachable_history = control.view_now().await?.nodes.iter().any(is_alive);
-    if has_reachable_history && request.node != control.node.id() && !request.force {
-        last_copies::evacuate(&control.node, request.node).await?;
-        if drain::dismiss(&control.node, request.node).await? {
+
+    let hand_over = drain::drain(&control.node, member).await;
+    precondition::check_hand_over(hand_over, force)?;
+
+    // A member that is still reachable first gives away the snapshots that only it stores, and is
+    // then asked to leave by itself.
+    if is_alive(control, member).await? && member != control.node.id() && !force {
+        last_copies::evacuate(&control.node, member).await?;
+
+        let has_left = drain::dismiss(&control.node, member).await?;
+        if has_left {
             return Ok(());
         }
     }
-    control.execute(Command::Revoke { node: request.node }).await
+
+    control.execute(Command::Revoke { node: member }).await
+}
+
+async fn is_alive(control: &Control, member: NodeId) -> ApiResult<bool> {
+    let views = control.view_now().await?;
+    Ok(views.nodes.iter().any(|node| node.id == member && node.state == NodeState::Alive))
 }
 
 pub(super) async fn succession(control: &Control, _: GetSuccession) -> ApiResult<SuccessionView> {
@@ -185,7 +202,8 @@ pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> 
         return Ok(());
     }
 
-    // The task outlasts the client, because a node accepts no agents during an open hand-over.
+    // The hand-over runs in its own task, so that it finishes even if the client disconnects. If it
+    // were left open, the node would accept no more agents.
     let (reply, outcome) = oneshot::channel();
     let task_control = control.clone();
     control.node.parts.tasks.spawn(async move {
@@ -193,17 +211,22 @@ pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> 
         if result.is_ok() {
             task_control.request_stop();
         }
-        let _client_gone = reply.send(result);
+
+        // The client may have disconnected in the meantime.
+        let _ = reply.send(result);
     });
 
-    // The task ends without a reply only if the node has stopped.
-    Ok(outcome.await.unwrap_or(Ok(()))?)
+    // The task ends without a reply only if the node has stopped, which is what was asked for.
+    let Ok(result) = outcome.await else { return Ok(()) };
+    Ok(result?)
 }
 
 pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> {
     let node = request.node;
-    let lookup = control.node.read(move |state| WakeTarget::find(state, node)).await?;
-    let target = lookup.ok_or(ErrorCode::UnknownNode { node })?;
+    let Some(target) = control.node.read(move |state| WakeTarget::find(state, node)).await? else {
+        return Err(ErrorCode::UnknownNode { node }.into());
+    };
+
     let result = control.node.parts.wake.wake(&target).await;
     result.map_err(|reason| ErrorCode::WakeRejected { reason }.into())
 }
@@ -211,13 +234,14 @@ pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> 
 /// Returns log lines, oldest first.
 pub(super) async fn log(control: &Control, request: ReadNodeLog) -> ApiResult<Vec<String>> {
     let ReadNodeLog { node, lines, search } = request;
-    let lines = lines.unwrap_or(u32::MAX);
-    let search = search.unwrap_or_default();
-    if let Some(lines) = control.node.parts.rpc.query(node, &NodeLogQuery { lines, search }).await {
-        return Ok(lines);
-    }
-    let reason = format!("computer {} did not answer", node.short());
-    Err(ErrorCode::Unavailable { reason }.into())
+    let query =
+        NodeLogQuery { lines: lines.unwrap_or(u32::MAX), search: search.unwrap_or_default() };
+
+    let Some(log_lines) = control.node.parts.rpc.query(node, &query).await else {
+        let reason = format!("computer {} did not answer", node.short());
+        return Err(ErrorCode::Unavailable { reason }.into());
+    };
+    Ok(log_lines)
 }
 
 pub(super) async fn what_if(

@@ -1,4 +1,8 @@
 //! Commands to join and leave clusters, and to admit nodes.
+//!
+//! A node joins a cluster in one of two ways: it asks a nearby member and a person accepts the
+//! request, or it presents an invite link. A *join key* is an invite that admits any number of
+//! nodes. Both ways go through the *lobby*, the network that any node on the LAN may enter.
 
 use std::time::Duration;
 
@@ -180,18 +184,14 @@ pub(super) async fn dial(control: &Control, request: Dial) -> ApiResult<Dialled>
 }
 
 pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<InviteCreated> {
-    let values = control.node.settings().values();
     let reusable = request.reusable;
-    let usual_ttl = if reusable { JOIN_KEY_TTL } else { INVITE_TTL };
-    let default_ttl = usual_ttl.min(values.max_invite_age);
-    let ttl = request.ttl_ms.map_or(default_ttl, Duration::from_millis);
-    if ttl.is_zero() || ttl > values.max_invite_age {
-        return Err(ErrorCode::bad_value("ttl_ms", ttl.as_millis().to_string()).into());
-    }
+    let ttl = invite_ttl(&request, control.node.settings().values().max_invite_age)?;
+
     let addresses = without_loopback(control.node.lobby.borrow().clone());
     if addresses.is_empty() {
         return Err(ErrorCode::Unreachable { target: "the lobby of this node".into() }.into());
     }
+
     let created_at = clock::wall();
     let role = match request.role {
         Some(role) => role,
@@ -200,19 +200,34 @@ pub(super) async fn invite(control: &Control, request: Invite) -> ApiResult<Invi
     };
     let outcome = control.command(Command::Invite { role, ttl, reusable }).await?;
     let CommandOutcome::Invite { key, id } = outcome else { return Err(unexpected(&outcome)) };
+
     let addresses = addresses.iter().map(|address| to_short_address(address)).collect();
     let link = InviteLink { key, addresses }.to_string();
-    let ttl_ms = ttl.saturating_millis();
-    Ok(InviteCreated { role, link, id, expires: Wall(created_at.0.saturating_add(ttl_ms)) })
+    let expires = Wall(created_at.0.saturating_add(ttl.saturating_millis()));
+    Ok(InviteCreated { role, link, id, expires })
+}
+
+/// Returns the lifetime of a new invite, which must be positive and at most `max_age`.
+fn invite_ttl(request: &Invite, max_age: Duration) -> ApiResult<Duration> {
+    let ttl = match request.ttl_ms {
+        Some(ms) => Duration::from_millis(ms),
+        None if request.reusable => JOIN_KEY_TTL.min(max_age),
+        None => INVITE_TTL.min(max_age),
+    };
+    if ttl.is_zero() || ttl > max_age {
+        return Err(ErrorCode::bad_value("ttl_ms", ttl.as_millis().to_string()).into());
+    }
+
+    Ok(ttl)
 }
 
 /// Removes loopback addresses, which are useless on a remote machine, unless there are no others.
 fn without_loopback(addresses: Vec<String>) -> Vec<String> {
-    let is_loopback =
-        |address: &String| address.starts_with("/ip4/127.") || address.starts_with("/ip6/::1/");
-    let (loopback_addresses, external_addresses): (Vec<_>, Vec<_>) =
-        addresses.into_iter().partition(is_loopback);
-    if external_addresses.is_empty() { loopback_addresses } else { external_addresses }
+    let (loopback, external): (Vec<_>, Vec<_>) = addresses
+        .into_iter()
+        .partition(|address| address.starts_with("/ip4/127.") || address.starts_with("/ip6/::1/"));
+
+    if external.is_empty() { loopback } else { external }
 }
 
 pub(super) async fn revoke_invite(control: &Control, request: RevokeInvite) -> ApiResult<()> {
@@ -228,15 +243,20 @@ pub(super) async fn revoke_invite(control: &Control, request: RevokeInvite) -> A
 /// Dials the addresses of the invite until a member of its cluster responds, and uses the invite
 /// there.
 ///
-/// Further nearby nodes are not tried: users judge a link from a website by its addresses.
+/// Other nearby nodes are not tried, because a user decides by its addresses whether to trust a
+/// link from a website.
 pub(super) async fn join(control: &Control, request: Join) -> ApiResult<Dialled> {
     let InviteLink { key, addresses } = request
         .link
         .parse()
         .map_err(|error: LinkError| ErrorCode::BadLink { reason: error.to_string() })?;
+
+    // Only a node that is alone in its cluster may join another cluster.
     if control.view_now().await?.status.nodes_known > 1 {
         return Err(ErrorCode::PairingRejected { reason: Refusal::Member }.into());
     }
+
+    // If no address works, the error of the last address is reported.
     let mut result = Err(ErrorCode::BadLink { reason: LinkError::NoAddress.to_string() }.into());
     for address in addresses {
         result = dial_member(control, address, key.cluster).await;
@@ -244,6 +264,7 @@ pub(super) async fn join(control: &Control, request: Join) -> ApiResult<Dialled>
             break;
         }
     }
+
     let host = result?;
     control.execute(Command::UseInvite { host, key }).await?;
     Ok(Dialled { node: host })
@@ -252,14 +273,16 @@ pub(super) async fn join(control: &Control, request: Join) -> ApiResult<Dialled>
 /// Dials `address`, and waits until the node there reports that it is in `cluster`.
 async fn dial_member(control: &Control, address: String, cluster: ClusterId) -> ApiResult<NodeId> {
     let node = control.node.dial_address(&address).await?;
+
     let mut views = control.node.views();
     let handshake = views.wait_for(|views| {
         views.pairing.nearby.iter().any(|nearby| nearby.node == node && nearby.cluster == cluster)
     });
+
     match tokio::time::timeout(HELLO_TIMEOUT, handshake).await {
         Ok(Ok(_)) => Ok(node),
-        Ok(Err(_)) => Err(ErrorCode::Stopping.into()),
-        Err(_) => Err(ErrorCode::Unreachable { target: address }.into()),
+        Ok(Err(_node_stopped)) => Err(ErrorCode::Stopping.into()),
+        Err(_timed_out) => Err(ErrorCode::Unreachable { target: address }.into()),
     }
 }
 

@@ -1,4 +1,8 @@
 //! Commands about questions to people.
+//!
+//! A program can ask people for an approval, a choice or a filled-in form. The question is stored
+//! in the Raft log, so that it can be answered on any computer and only the first answer counts.
+//! The *plan* of a question is its fixed part: the text, the form, and who may answer.
 
 use std::time::Duration;
 
@@ -72,13 +76,14 @@ pub(crate) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
 /// Maximum time between two checks of an open question. Polling is needed because a forced recovery
 /// replaces the Raft group that is being watched.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Time for which an answer is submitted again and again. It outlasts several elections, so that a
+/// Time for which the submission of an answer is retried. It outlasts several elections, so that a
 /// person need not answer twice after the loss of the leader.
 const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
     let key = key(request.key.clone())?;
     let plan = plan(caller, request).await?;
+
     let primitives = &caller.primitives.consensus;
     let (cluster, question) = open_question(primitives, plan, key).await?;
     wait_for_end(primitives, cluster, question).await
@@ -96,6 +101,7 @@ pub(crate) async fn open_question(
     let ApplyResponse::Questions(QuestionResponse::Asked { question }) = response else {
         return Err(ProposeError::Unknown.into());
     };
+
     Ok((group.cluster(), question))
 }
 
@@ -104,23 +110,29 @@ pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
     let group = control.node.primitives().wait_for_group().await?;
     let plan = find_plan(&group, question).await?;
     control.authorise(plan.role).await?;
+
     let answer = answer.to_string();
     if let AnswerForm::Fields { schema } = &plan.form {
         let schema: Value = serde_json::from_str(schema).unwrap_or_default();
-        let validation = SchemaValidator::new(&schema).and_then(|check| check.validate(&answer));
-        validation.map_err(|reason| ErrorCode::BadArguments { reason })?;
+        SchemaValidator::new(&schema)
+            .and_then(|validator| validator.validate(&answer))
+            .map_err(|reason| ErrorCode::BadArguments { reason })?;
     }
+
     let device = control.caller.device.clone();
     let command = QuestionCommand::Answer { question, role: plan.role, answer, device };
     group.propose(command, None, DELIVERY_TIMEOUT).await?;
+
     // Wait until this node has applied the answer, so that the next read shows it. A failure is
     // ignored, because the answer is already committed.
-    drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+    let _ = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await;
     Ok(())
 }
 
-/// Returns the plan of a question. A plan never changes, so the leader, which may have been
-/// lost, is asked only about a question that this node does not know yet.
+/// Returns the plan of a question.
+///
+/// A plan never changes, so the local replica is good enough if it has the question. That avoids
+/// waiting for a leader that may have been lost.
 async fn find_plan(group: &RaftGroup, question: u64) -> Result<QuestionPlan, ProposeError> {
     let find = |state: &ClusterState| Some(state.questions().get(question)?.plan.clone());
     if let (Some(plan), _) = group.read_local(find) {
@@ -136,35 +148,45 @@ pub(crate) async fn questions(
     request: ListQuestions,
 ) -> ApiResult<Vec<QuestionView>> {
     let group = control.node.primitives().wait_for_group().await?;
-
-    // The Raft clock stands still while the cluster is off or has no majority.
     let raft_clock = group.raft_clock();
-    let view = |question: &PersonQuestion| {
-        let mut view = QuestionView::from(question);
-        if question.end.is_none() {
-            let remaining_ms = question.deadline.saturating_sub(raft_clock) / 1_000_000;
-            view.deadline = Wall(clock::wall().0.saturating_add(remaining_ms));
-        }
-        view
-    };
-    let views = |state: &ClusterState| {
+
+    let (views, _) = group.read_local(|state| {
         let questions = state.questions();
-        let questions = questions.iter_open().chain(questions.iter_ended());
-        let is_wanted =
-            |question: &&PersonQuestion| request.question.is_none_or(|id| question.id == id);
-        questions.filter(is_wanted).map(view).collect()
-    };
-    Ok(group.read_local(views).0)
+        questions
+            .iter_open()
+            .chain(questions.iter_ended())
+            .filter(|question| request.question.is_none_or(|id| question.id == id))
+            .map(|question| question_view(question, raft_clock))
+            .collect()
+    });
+    Ok(views)
+}
+
+/// Describes a question as of `raft_clock`, which counts nanoseconds.
+fn question_view(question: &PersonQuestion, raft_clock: u64) -> QuestionView {
+    let mut view = QuestionView::from(question);
+
+    // The Raft clock stands still while the cluster is off or has no majority. That postpones the
+    // deadline of an open question, so its wall time is computed from the time that remains.
+    if question.end.is_none() {
+        let remaining_ms = question.deadline.saturating_sub(raft_clock) / 1_000_000;
+        view.deadline = Wall(clock::wall().0.saturating_add(remaining_ms));
+    }
+
+    view
 }
 
 /// Withdraws a question. After a failure, the question ends at its deadline.
 pub(crate) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
     let Ok(group) = primitives.wait_for_group().await else { return };
-    let command = QuestionCommand::Withdraw { question };
+
     // In a different cluster, the number belongs to a different question.
-    if group.cluster() == cluster
-        && let Err(error) = group.propose(command, None, PROPOSE_TIMEOUT).await
-    {
+    if group.cluster() != cluster {
+        return;
+    }
+
+    let command = QuestionCommand::Withdraw { question };
+    if let Err(error) = group.propose(command, None, PROPOSE_TIMEOUT).await {
         tracing::debug!(question, %error, "a question was not withdrawn");
     }
 }
@@ -181,17 +203,14 @@ pub(crate) async fn wait_for_end(
         if group.cluster() != cluster {
             return Err(ErrorCode::NoAnswer.into());
         }
+
+        // Subscribe before reading, so that no change in between is missed.
         let mut changes = group.follow(StatePart::Questions);
-        let find = |state: &ClusterState| {
-            let questions = state.questions();
-            (questions.get(id).map(QuestionView::from), questions.was_asked(id))
-        };
-        match group.read_local(find).0 {
-            (Some(view), _) if view.state != QuestionState::Open => return Ok(view),
-            (None, true) => return Err(unknown_question_error(id).into()),
-            // This node may not have applied the question yet.
-            (Some(_), _) | (None, false) => {}
+        let (ended, _) = group.read_local(|state| ended_question(state, id));
+        if let Some(view) = ended? {
+            return Ok(view);
         }
+
         tokio::select! {
             _ = changes.changed() => {}
             () = sleep(CHECK_INTERVAL) => {}
@@ -199,26 +218,45 @@ pub(crate) async fn wait_for_end(
     }
 }
 
+/// Returns the question `id` if it has ended, and `None` if the caller has to keep waiting.
+fn ended_question(state: &ClusterState, id: u64) -> Result<Option<QuestionView>, ProposeError> {
+    let questions = state.questions();
+
+    match questions.get(id).map(QuestionView::from) {
+        Some(view) if view.state == QuestionState::Open => Ok(None),
+        Some(view) => Ok(Some(view)),
+        // The question existed, but the cluster has forgotten it.
+        None if questions.was_asked(id) => Err(unknown_question_error(id)),
+        // This node may not have applied the question yet.
+        None => Ok(None),
+    }
+}
+
+/// Validates a request, and fills in its defaults.
 async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
     let AskPerson { question: text, options, schema, default, timeout_ms, node, role, .. } =
         request;
-    let invalid = |reason| ErrorCode::BadArguments { reason };
+
     let form = match (options, schema) {
         (None, None) => AnswerForm::Approval,
         (Some(options), None) => AnswerForm::Choice { options },
         (None, Some(schema)) => {
-            check_fields(&schema, default.as_ref()).map_err(invalid)?;
+            check_fields(&schema, default.as_ref())
+                .map_err(|reason| ErrorCode::BadArguments { reason })?;
             AnswerForm::Fields { schema: schema.to_string() }
         }
         (Some(_), Some(_)) => {
-            return Err(invalid("either options or a schema".to_owned()).into());
+            let reason = "either options or a schema".to_owned();
+            return Err(ErrorCode::BadArguments { reason }.into());
         }
     };
+
     if let Some(node) = node
         && caller.view_now().await?.nodes.iter().all(|member| member.id != node)
     {
         return Err(ErrorCode::UnknownNode { node }.into());
     }
+
     let default_role = if node.is_none() { Role::Operator } else { Role::Worker };
     Ok(QuestionPlan {
         text,
@@ -237,17 +275,24 @@ async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
 /// Checks that a form can show all properties of a JSON Schema, and that the default answer fits.
 fn check_fields(schema: &Value, default: Option<&Value>) -> Result<(), String> {
     const TYPES: [&str; 4] = ["boolean", "integer", "number", "string"];
-    let check = SchemaValidator::new(schema)?;
-    let properties = schema.get("properties").and_then(Value::as_object);
-    let properties = properties.ok_or("the schema describes no object with properties")?;
-    let is_simple = |property: &Value| {
-        let kind = property.get("type").and_then(Value::as_str);
-        kind.is_some_and(|kind| TYPES.contains(&kind))
+
+    let validator = SchemaValidator::new(schema)?;
+    let Some(properties) = schema.get("properties").and_then(Value::as_object) else {
+        return Err("the schema describes no object with properties".to_owned());
     };
-    if let Some((name, _)) = properties.iter().find(|(_, property)| !is_simple(property)) {
-        return Err(format!("the type of the property {name} is none of {}", TYPES.join(", ")));
+
+    for (name, property) in properties {
+        let kind = property.get("type").and_then(Value::as_str);
+        let is_supported = kind.is_some_and(|kind| TYPES.contains(&kind));
+        if !is_supported {
+            return Err(format!("the type of the property {name} is none of {}", TYPES.join(", ")));
+        }
     }
-    default.map_or(Ok(()), |answer| check.validate(&answer.to_string()))
+
+    match default {
+        Some(answer) => validator.validate(&answer.to_string()),
+        None => Ok(()),
+    }
 }
 
 fn unknown_question_error(question: u64) -> ProposeError {

@@ -1,7 +1,11 @@
-//! Commands about problems and their rules. The list of problems is part of the status.
+//! Commands about problems and the alert rules that raise them.
+//!
+//! A problem is a state that needs a person, such as a lost node. It stays open until its cause is
+//! gone, but a person may dismiss it. No command lists the problems: they are part of the status.
 
 mod delivery;
 
+use covey_cluster_logic::settings::Values;
 use covey_node_logic::{
     Command,
     metrics::AlertThresholds,
@@ -24,8 +28,8 @@ pub struct AlertRuleRow {
     pub rule: AlertRule,
     pub subject_kind: MetricSubject,
     pub severity: Severity,
-    /// Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the unit of
-    /// a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
+    /// Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the
+    /// unit of a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
     pub raise: Option<f32>,
     /// Threshold to clear an alert, in the same unit.
     pub clear: Option<f32>,
@@ -62,29 +66,8 @@ pub struct RestoreProblem {
 
 pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec<AlertRuleRow>> {
     let values = control.node.settings().values();
-    let builtin_row = |rule: AlertRule| {
-        let thresholds = AlertThresholds::of(rule, &values);
-        let subject_kind = rule.subject_kind()?;
-        let is_always_enabled = matches!(rule, AlertRule::NodeLost | AlertRule::NoQuorum);
-        let raise_after =
-            if rule == AlertRule::NodeLost { Some(values.alert_node_lost) } else { None };
-        let raise_after = raise_after
-            .or(thresholds.map(|thresholds| thresholds.raise_after))
-            .unwrap_or(values.alert_after);
-        Some(AlertRuleRow {
-            rule,
-            subject_kind,
-            severity: rule.severity(),
-            raise: thresholds.map(|thresholds| thresholds.raise),
-            clear: thresholds.map(|thresholds| thresholds.clear),
-            raise_after_ms: raise_after.saturating_millis(),
-            clear_after_ms: thresholds
-                .map_or(0, |thresholds| thresholds.clear_after.saturating_millis()),
-            enabled: is_always_enabled || thresholds.is_some(),
-            setting: (rule != AlertRule::NoQuorum).then(|| format!("alerts.{}", rule.name())),
-            definition: None,
-        })
-    };
+
+    let builtin_rules = AlertRule::ALL.into_iter().filter_map(|rule| builtin_row(rule, &values));
     let user_rules = values.alert_rules.iter().map(|rule| AlertRuleRow {
         rule: AlertRule::Own(rule.name),
         subject_kind: rule.subject_kind(),
@@ -97,13 +80,47 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
         setting: Some("alerts.rules".to_owned()),
         definition: Some(rule.to_string()),
     });
-    Ok(AlertRule::ALL.into_iter().filter_map(builtin_row).chain(user_rules).collect())
+
+    Ok(builtin_rules.chain(user_rules).collect())
+}
+
+/// Describes one of Covey's own rules, with the thresholds that the settings in `values` give it.
+fn builtin_row(rule: AlertRule, values: &Values) -> Option<AlertRuleRow> {
+    let thresholds = AlertThresholds::of(rule, values);
+    let subject_kind = rule.subject_kind()?;
+
+    // These two rules have no threshold by which they could be turned off.
+    let is_always_enabled = matches!(rule, AlertRule::NodeLost | AlertRule::NoQuorum);
+    let raise_after = match (rule, thresholds) {
+        (AlertRule::NodeLost, _) => values.alert_node_lost,
+        (_, Some(thresholds)) => thresholds.raise_after,
+        (_, None) => values.alert_after,
+    };
+    let setting = match rule {
+        AlertRule::NoQuorum => None,
+        _ => Some(format!("alerts.{}", rule.name())),
+    };
+
+    Some(AlertRuleRow {
+        rule,
+        subject_kind,
+        severity: rule.severity(),
+        raise: thresholds.map(|thresholds| thresholds.raise),
+        clear: thresholds.map(|thresholds| thresholds.clear),
+        raise_after_ms: raise_after.saturating_millis(),
+        clear_after_ms: thresholds
+            .map_or(0, |thresholds| thresholds.clear_after.saturating_millis()),
+        enabled: is_always_enabled || thresholds.is_some(),
+        setting,
+        definition: None,
+    })
 }
 
 pub(super) async fn dismiss(control: &Control, request: DismissProblem) -> ApiResult<()> {
     let DismissProblem { rule, subject, always } = request;
     let command =
         if always == Some(true) { ProblemCommand::DismissAlways } else { ProblemCommand::Dismiss };
+
     control.execute(Command::Problem { key: ProblemKey { rule, subject }, command }).await
 }
 

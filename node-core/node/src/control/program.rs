@@ -1,4 +1,8 @@
 //! Rights of programs that use the control interface with their own access token.
+//!
+//! A program is an agent or a job. People may use every command, whereas programs may use only
+//! those that the table of commands opens to them. A job may submit further jobs, its children,
+//! which never get secrets or paths that their parent lacks.
 
 use covey_runner::{JobIdentity, ProgramIdentity};
 use covey_types::{
@@ -36,48 +40,63 @@ impl Caller {
         if is_permitted {
             return Ok(());
         }
+
         let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
             return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
         };
         if entry.tier != ConfirmationLevel::Read {
             self.record_refusal(command).await;
         }
+
         let kind = if self.job().is_some() { "A job" } else { "An agent" };
         Err(refusal(format!("{kind} may not use the command {command}")))
     }
 
-    /// Checks that the caller may read the command and the output of the job `id`, which may contain
-    /// passwords. A program may read only the jobs that it has submitted.
+    /// Checks that the caller may read the command and the output of the job `id`, which may
+    /// contain passwords. A program may read only the jobs that it has submitted.
     pub(crate) fn check_job_access(&self, id: u64) -> ApiResult<()> {
-        if self.name().is_none() || self.job().is_some_and(|job| job.has_child(id)) {
+        let is_person = self.name().is_none();
+        let is_parent = self.job().is_some_and(|job| job.has_child(id));
+        if is_person || is_parent {
             return Ok(());
         }
+
         Err(refusal(format!("The program has not started job {id}")))
     }
 
     /// Checks that the submitter of the calling job may still run jobs, and that this node still
-    /// accepts that job. This node submits the children of a job, so they count as its own.
+    /// accepts that job. The check is needed because this node submits the children of a job, so
+    /// that they count as its own jobs.
     pub(crate) async fn check_submitter(&self) -> ApiResult<()> {
         let Some(job) = self.job() else { return Ok(()) };
         let views = self.view_now().await?;
-        let submitter = views.nodes.iter().find(|node| node.id == job.submitter);
-        let Some(submitter) = submitter.filter(|node| node.role >= Role::Operator) else {
-            return Err(refusal(
-                "The computer that started this job may no longer run jobs".to_owned(),
-            ));
+
+        let submitter = match views.nodes.iter().find(|node| node.id == job.submitter) {
+            Some(node) if node.role >= Role::Operator => node,
+            _ => {
+                let reason = "The computer that started this job may no longer run jobs";
+                return Err(refusal(reason.to_owned()));
+            }
         };
-        let this_node = views.nodes.iter().find(|node| node.this);
-        if submitter.this || this_node.is_some_and(|node| accepts_foreign(node.programs, job)) {
+        if submitter.this {
             return Ok(());
         }
+
+        if let Some(this_node) = views.nodes.iter().find(|node| node.this)
+            && accepts_foreign(this_node.programs, job)
+        {
+            return Ok(());
+        }
+
         Err(refusal("This computer no longer accepts such jobs of other computers".to_owned()))
     }
 
-    /// Returns a job that the caller submits, with no more rights than the caller.
+    /// Validates a job that the caller submits, and limits it to the rights of the caller.
     pub(super) fn restrict_job(&self, spec: JobSpec) -> ApiResult<JobSpec> {
         if let Err(error) = spec.check() {
             return Err(ErrorCode::BadArguments { reason: error.to_string() }.into());
         }
+
         match self.job() {
             Some(parent) => child_of(parent, spec).map_err(refusal),
             None => Ok(spec),
@@ -88,6 +107,7 @@ impl Caller {
         let Ok(kind) = EventType::new(REFUSAL_EVENT) else { return };
         let body = Map::from_iter([("command".to_owned(), command.into())]);
         let events = vec![NewEvent { kind, body, correlation: None, parent: None }];
+
         if let Err(error) = append(self, AppendEvents { events, class: EventClass::Local }).await {
             tracing::warn!(command, %error, "cannot record the refused command of a program");
         }
@@ -110,16 +130,20 @@ fn accepts_foreign(policy: ProgramPolicy, job: &JobIdentity) -> bool {
     }
 }
 
-/// Returns the job that `parent` submits as `spec`; the error names a right that `parent` lacks.
+/// Limits `spec` to the rights of the job `parent`. The error names a right that `parent` lacks.
 fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
     if let Some(secret) = spec.secrets.iter().find(|secret| !parent.secrets.contains(secret)) {
         return Err(format!("A job passes on only its own secrets, and lacks {}", secret.as_str()));
     }
+
     let Some(outer) = &parent.confinement else { return Ok(spec) };
+
+    // The child of a confined job is confined too, even if it does not ask for that.
     let confinement = spec.confinement.clone().unwrap_or_default();
     if let Some(path) = confinement.path_beyond(outer) {
         return Err(format!("A confined job passes on only its own paths, and lacks {path}"));
     }
+
     Ok(JobSpec { confinement: Some(confinement), ..spec })
 }
 

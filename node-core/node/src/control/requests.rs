@@ -1,4 +1,7 @@
-//! Macro that declares several requests with the same fields, and the requests without fields.
+//! Requests without fields, and the macro that declares them.
+//!
+//! Each command has a request type of its own, even if it takes no arguments or the same arguments
+//! as another command.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -48,9 +51,9 @@ requests_with! {
     GetCoordination
     /// Reads what a forced recovery on this node would keep and may lose.
     GetRecovery
-    /// Recovers the Raft group by force: a new generation starts with the state of this node, without
-    /// the lost voters. Voters that return follow the new generation, and changes that only they held
-    /// are lost.
+    /// Recovers the Raft group by force: a new generation starts with the state of this node,
+    /// without the lost voters. Voters that return follow the new generation, and changes that only
+    /// they held are lost.
     RecoverGroup
     /// Quarantines the damaged store of the Raft group, if no other node can restore the store, and
     /// starts an empty generation: the cluster loses the content of the store.

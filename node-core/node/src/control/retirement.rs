@@ -1,4 +1,4 @@
-//! Commands that retire a member.
+//! Commands that retire a member: its agents and snapshots move away before it is removed.
 
 use covey_types::{NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
@@ -21,8 +21,10 @@ pub(super) async fn get(control: &Control, request: GetRetirement) -> ApiResult<
 }
 
 pub(super) async fn retire(control: &Control, request: RetireNode) -> ApiResult<()> {
+    // Only an admin may retire another member.
     if request.node != control.node.id() {
         control.authorise(Role::Admin).await?;
     }
+
     Ok(retire::run(&control.node, request.node).await?)
 }

@@ -1,4 +1,8 @@
 //! Converts views to rows with an `id`, and computes the changes between two views.
+//!
+//! A subscriber receives a topic as JSON rows: first a snapshot with all rows, then patches with
+//! the fields that have changed. Changes of numbers alone, such as the load of an agent, are listed
+//! separately, so that `viewport` can defer them while their row is not on the screen.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,6 +34,7 @@ pub(super) struct RowChanges {
     pub(super) rows: Vec<Value>,
     /// Changed fields of existing rows in which only numbers changed.
     pub(super) numbers: Vec<Value>,
+    /// Ids of the rows that the subscriber has to delete.
     pub(super) removed: Vec<String>,
     /// `true` if `rows` replaces all earlier rows.
     pub(super) is_snapshot: bool,
@@ -47,6 +52,23 @@ impl RowChanges {
             && self.numbers.is_empty()
             && self.removed.is_empty()
     }
+
+    /// Records that the row `old` has become `new`.
+    fn push_changed<R: TopicRow>(&mut self, old: &R, new: &R) {
+        let before = row(old);
+        let now = row(new);
+        let is_numeric_change = differs_only_in_numbers(&before, &now);
+
+        match diff_fields(&before, now) {
+            Ok(changed_fields) if is_numeric_change => self.numbers.push(changed_fields),
+            Ok(changed_fields) => self.rows.push(changed_fields),
+            Err(full_row) => {
+                // A patch cannot delete a field, so remove the row and send it again.
+                self.removed.push(new.key().to_string());
+                self.rows.push(full_row);
+            }
+        }
+    }
 }
 
 /// Returns the changes of `topic` since `before`; `None` yields all rows.
@@ -61,6 +83,7 @@ pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> Row
         Topic::Nodes => diff_table(before.map(|views| &*views.nodes), &now.nodes),
         Topic::Agents => diff_table(before.map(|views| &*views.agents), &now.agents),
         Topic::Events => diff_stream(before.map(|views| &*views.events), &now.events),
+        // These topics are not part of the views, and have feeds of their own.
         Topic::Logs { .. } | Topic::Names { .. } | Topic::Settings { .. } => RowChanges::default(),
     }
 }
@@ -69,6 +92,7 @@ pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> Row
 pub(super) trait TopicRow: PartialEq {
     type Key: Ord + Display;
 
+    /// Returns the key that identifies the row within its topic. Subscribers see it as `id`.
     fn key(&self) -> Self::Key;
 
     /// Serialises the fields that subscribers receive.
@@ -90,44 +114,39 @@ fn diff_table<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
         let rows = now.iter().map(row).collect();
         return RowChanges { rows, is_snapshot: true, ..RowChanges::default() };
     };
+
     let mut old_rows: BTreeMap<R::Key, &R> = before.iter().map(|old| (old.key(), old)).collect();
     let mut changes = RowChanges::default();
     for new in now {
         match old_rows.remove(&new.key()) {
             None => changes.rows.push(row(new)),
             Some(old) if old == new => {}
-            Some(old) => {
-                let before = row(old);
-                let now = row(new);
-                let is_numeric_change = differs_only_in_numbers(&before, &now);
-                match diff_fields(&before, now) {
-                    Ok(changed_fields) if is_numeric_change => changes.numbers.push(changed_fields),
-                    Ok(changed_fields) => changes.rows.push(changed_fields),
-                    Err(full_row) => {
-                        // A patch cannot delete a field, so remove the row and send it again.
-                        changes.removed.push(new.key().to_string());
-                        changes.rows.push(full_row);
-                    }
-                }
-            }
+            Some(old) => changes.push_changed(old, new),
         }
     }
+
+    // The old rows that are left have no counterpart in the new table.
     changes.removed.extend(old_rows.into_keys().map(|key| key.to_string()));
     changes
 }
 
 /// Returns `true` if two different values differ only in numbers.
 fn differs_only_in_numbers(old: &Value, new: &Value) -> bool {
-    match (old, new) {
-        (Value::Number(_), Value::Number(_)) => true,
-        (Value::Object(old), Value::Object(new)) => {
-            old.len() == new.len()
-                && old.iter().zip(new).all(|((field, old), (new_field, new))| {
-                    field == new_field && (old == new || differs_only_in_numbers(old, new))
-                })
-        }
-        _ => false,
+    if old.is_number() && new.is_number() {
+        return true;
     }
+
+    let (Value::Object(old_fields), Value::Object(new_fields)) = (old, new) else {
+        return false;
+    };
+    if !old_fields.keys().eq(new_fields.keys()) {
+        return false;
+    }
+
+    old_fields
+        .values()
+        .zip(new_fields.values())
+        .all(|(old, new)| old == new || differs_only_in_numbers(old, new))
 }
 
 /// Returns the `id` and the changed fields of a row. If a field of `old` has disappeared, returns
@@ -139,6 +158,7 @@ fn diff_fields(old: &Value, mut new: Value) -> Result<Value, Value> {
     if before.keys().any(|field| !now.contains_key(field)) {
         return Err(new);
     }
+
     now.retain(|field, value| field == "id" || before.get(field) != Some(value));
     Ok(new)
 }
@@ -147,10 +167,14 @@ fn diff_fields(old: &Value, mut new: Value) -> Result<Value, Value> {
 /// window are not removed.
 fn diff_stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
     let Some(before) = before else { return diff_table(None, now) };
+
     let old_keys: BTreeSet<R::Key> = before.iter().map(TopicRow::key).collect();
     let new_rows: Vec<&R> = now.iter().filter(|new| !old_keys.contains(&new.key())).collect();
+
     // If the windows do not overlap, rows may have been missed, so send a snapshot.
-    let is_snapshot = !old_keys.is_empty() && new_rows.len() == now.len() && !now.is_empty();
+    let are_all_new = !now.is_empty() && new_rows.len() == now.len();
+    let is_snapshot = are_all_new && !old_keys.is_empty();
+
     RowChanges {
         rows: new_rows.into_iter().map(row).collect(),
         is_snapshot,
@@ -158,7 +182,9 @@ fn diff_stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
     }
 }
 
-/// Implements [`TopicRow`]. With `as Type`, the row is converted to that type only when it is sent.
+/// Implements [`TopicRow`] for entries of the form `Row, Key: |row| key;`.
+///
+/// With `Row as Type`, the row is converted to that type only when it is sent.
 macro_rules! keys {
     ($($row:ty $(as $sent:ty)?, $key:ty: |$view:ident| $value:expr;)*) => {$(
         impl TopicRow for $row {

@@ -1,14 +1,17 @@
-//! Commands about schedules.
+//! Commands about schedules, which start a job or a task at the times of a cron line.
+//!
+//! Schedules are part of the cluster state, so every change is proposed to the Raft log. This
+//! module validates the requests; `work::schedules` starts the runs when they are due.
 
 use std::iter::successors;
 
 use covey_cluster_logic::{
-    cluster_state::{ApplyResponse, ClusterState},
+    cluster_state::ApplyResponse,
     schedules::{
         AloneRule, MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan,
         ScheduleResponse, ScheduledRun,
     },
-    tasks::{JobClass, NewTask, QueueError, TaskPayload, Tasks},
+    tasks::{JobClass, NewTask, TaskPayload, Tasks},
 };
 use covey_os::clock;
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
@@ -29,7 +32,7 @@ pub struct AddSchedule {
     pub name: Name,
     /// Cron line: minute, hour, day of the month, month, day of the week; optionally seconds first.
     pub cron: String,
-    /// Name of the time zone, such as `Europe/Berlin`; default: that of this computer.
+    /// Name of the time zone, such as `Europe/Berlin`; default: the zone of this computer.
     pub zone: Option<String>,
     /// Rule for runs that no node could start at their time.
     #[serde(default)]
@@ -56,7 +59,7 @@ pub struct AddSchedule {
 #[ts(optional_fields)]
 pub struct PreviewSchedule {
     pub cron: String,
-    /// Name of the time zone; default: that of this computer.
+    /// Name of the time zone; default: the zone of this computer.
     pub zone: Option<String>,
 }
 
@@ -131,17 +134,23 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
     let AddSchedule { name, cron, zone, missed, overlap, alone, work, replace } = request;
     let zone = zone.unwrap_or_else(local_zone);
     let now = clock::wall();
-    let next = Calendar::new(&cron, &zone).and_then(|calendar| calendar.next(now));
-    let next = next.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    let next = Calendar::new(&cron, &zone)
+        .and_then(|calendar| calendar.next(now))
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+
     let task = match work {
         ScheduledWork::Job(job) => job_task(&job, control.node.id(), alone)?,
         ScheduledWork::Task(task) => task.into_task(None, &control.caller)?,
     };
     let task = NewTask { session: Some(name.clone()), ..task };
     let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task, alone });
+
     let command = if replace {
         // This node becomes the owner, so it has to keep the files of the job from now on.
-        let files: Vec<_> = plan.task.payload.job().into_iter().flat_map(JobSpec::files).collect();
+        let files: Vec<_> = match plan.task.payload.job() {
+            Some(job) => job.files().collect(),
+            None => Vec::new(),
+        };
         for id in files {
             control.node.parts.content.fetch(id, &[]).await?;
         }
@@ -150,6 +159,7 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
         ScheduleCommand::Add { name, plan, after: now }
     };
     propose(control, command).await?;
+
     Ok(ScheduleAdded { next, zone })
 }
 
@@ -160,8 +170,12 @@ pub(super) async fn preview(_: &Control, request: PreviewSchedule) -> ApiResult<
         let times = successors(Some(first), |time| calendar.next(*time).ok());
         Ok(times.take(PREVIEWED_TIMES).collect::<Vec<_>>())
     });
-    let problem = times.as_ref().err().map(ToString::to_string);
-    Ok(SchedulePreview { times: times.unwrap_or_default(), zone, problem })
+
+    // An invalid line is a result of the preview, not a failure of the command.
+    Ok(match times {
+        Ok(times) => SchedulePreview { times, zone, problem: None },
+        Err(error) => SchedulePreview { times: Vec::new(), zone, problem: Some(error.to_string()) },
+    })
 }
 
 /// Returns the time zone of this computer; UTC for a system without a time zone.
@@ -172,14 +186,14 @@ fn local_zone() -> String {
 pub(super) async fn list(control: &Control, _: ListSchedules) -> ApiResult<Vec<ScheduleView>> {
     let group = control.node.primitives().wait_for_group().await?;
     let now = clock::wall();
-    let views = |state: &ClusterState| {
+
+    Ok(group.read_tasks(|state| {
         state
             .schedules()
             .iter()
             .map(|(name, schedule)| view(name, schedule, state.tasks(), now))
             .collect()
-    };
-    Ok(group.read_tasks(views))
+    }))
 }
 
 pub(super) async fn remove(control: &Control, request: RemoveSchedule) -> ApiResult<()> {
@@ -201,11 +215,13 @@ async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<Sched
     else {
         return Err(ProposeError::Unknown.into());
     };
+
     // Wait until this node has applied the change, so that the next read shows it. A failure is
     // ignored, because the change is already committed.
     if !group.has_overlay() {
-        drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+        let _ = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await;
     }
+
     Ok(response)
 }
 
@@ -218,14 +234,18 @@ fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask
                 .to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
-    let invalid = |error: QueueError| ErrorCode::BadArguments { reason: error.to_string() };
-    Ok(NewTask::job_of_class(job, owner, JobClass::Scheduled(alone)).map_err(invalid)?)
+
+    NewTask::job_of_class(job, owner, JobClass::Scheduled(alone))
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
 }
 
 fn view(name: &Name, schedule: &Schedule, tasks: &Tasks, now: Wall) -> ScheduleView {
     let Schedule { plan, owner, last, .. } = schedule;
     let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
+
     let next = Calendar::new(cron, zone).and_then(|calendar| calendar.next(now.max(*last)));
+    let timeout_ms = task.stated_timeout_ms();
+
     ScheduleView {
         name: name.clone(),
         cron: cron.clone(),
@@ -233,18 +253,16 @@ fn view(name: &Name, schedule: &Schedule, tasks: &Tasks, now: Wall) -> ScheduleV
         missed: *missed,
         overlap: *overlap,
         alone: *alone,
-        timeout_ms: task.stated_timeout_ms(),
+        timeout_ms,
         work: work_text(task),
-        job: task
-            .payload
-            .job()
-            .map(|job| JobSpec { timeout_ms: task.stated_timeout_ms(), ..job.clone() }),
+        job: task.payload.job().map(|job| JobSpec { timeout_ms, ..job.clone() }),
         owner: *owner,
         next: next.ok(),
         runs: schedule.run_views(tasks),
     }
 }
 
+/// Describes the work of a schedule for people: as a command line, or as a method and its queue.
 fn work_text(task: &NewTask) -> String {
     match &task.payload {
         TaskPayload::Job(job) => {

@@ -1,4 +1,7 @@
 //! Commands to cordon and drain nodes, and to rebalance the cluster.
+//!
+//! A cordoned node gets no new agents, and a drained node also hands over the agents that it has.
+//! A rebalance is a list of moves that a client first previews and then starts.
 
 use std::time::Duration;
 
@@ -88,9 +91,11 @@ pub(super) async fn cordon(control: &Control, request: CordonNode) -> ApiResult<
 
 pub(super) async fn drain(control: &Control, request: DrainNode) -> ApiResult<()> {
     precondition::check(&control.node, Operation::Retire(request.node), request.force).await?;
-    let deadline = request
-        .deadline_ms
-        .map_or_else(|| control.node.settings().values().drain_deadline, Duration::from_millis);
+
+    let deadline = match request.deadline_ms {
+        Some(millis) => Duration::from_millis(millis),
+        None => control.node.settings().values().drain_deadline,
+    };
     control.execute(Command::Drain { node: request.node, deadline }).await
 }
 

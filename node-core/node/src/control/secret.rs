@@ -1,4 +1,8 @@
-//! Commands about secrets. No command returns a value.
+//! Commands about secrets, the values that only the programs of agents may see.
+//!
+//! No command returns the value of a secret. The *audience* of a secret is the set of members that
+//! can read it. This module also turns passwords in settings into secrets, because every member
+//! stores the settings.
 
 use covey_cluster_logic::settings::conceal_credentials;
 use covey_node_logic::{Command, Node, secrets::SecretView};
@@ -54,10 +58,12 @@ pub struct RevertSecret {
 pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> {
     let SetSecret { name, value, audience } = request;
     let sets_readers = audience.is_some();
+
     control.execute(Command::SetSecret { name: name.clone(), value, audience }).await?;
     if sets_readers {
         stack_text::update_readers(&control.node, &name).await?;
     }
+
     Ok(())
 }
 
@@ -65,6 +71,7 @@ pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResul
     let name = request.name.clone();
     let previous =
         control.node.read(move |node| node.secret_values(&request.name)?.previous).await?;
+
     let Some(value) = previous else {
         let reason = format!("{name} has no previous value that this computer can read");
         return Err(ApiError {
@@ -97,31 +104,57 @@ pub(super) async fn remove(control: &Control, request: RemoveSecret) -> ApiResul
 /// No secret is overwritten, so the present value keeps working if the change fails, and earlier
 /// versions of the settings can be restored.
 pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiResult<String> {
+    // The callback fails at the first credential, so a success means that there is none.
     if let Ok(unchanged) = conceal_credentials(key, value, |_| Err(())) {
         return Ok(unchanged);
     }
+
     let scope = format!("{key}/");
-    let open_scope = move |node: &Node| -> Vec<(SecretName, SecretValue)> {
-        let names = node.secrets().into_iter().map(|secret| secret.name);
-        let names = names.filter(|name| name.as_str().starts_with(&scope));
-        names.flat_map(|name| node.open_secrets(&[name]).unwrap_or_default()).collect()
-    };
-    let mut known = control.node.read(open_scope).await?;
+    let mut known = control.node.read(move |node| readable_secrets(node, &scope)).await?;
     let stored_count = known.len();
-    let concealed = conceal_credentials(key, value, |credential| -> Result<SecretName, String> {
-        if let Some((name, _)) = known.iter().find(|(_, secret)| secret.reveal() == credential) {
-            return Ok(name.clone());
-        }
-        let id = entropy::bytes::<4>().map_err(|error| error.to_string())?;
-        let name = SecretName::new(&format!("{key}/CREDENTIAL_{}", hex(&id)));
-        let name = name.map_err(|error| error.to_string())?;
-        let secret = SecretValue::new(credential.to_owned()).map_err(|error| error.to_string())?;
-        known.push((name.clone(), secret));
-        Ok(name)
-    });
-    let concealed = concealed.map_err(|reason| ErrorCode::BadArguments { reason })?;
-    for (name, value) in known.split_off(stored_count) {
+
+    let concealed = conceal_credentials(key, value, |credential| {
+        find_or_add_secret(&mut known, key, credential)
+    })
+    .map_err(|reason| ErrorCode::BadArguments { reason })?;
+
+    let new_secrets = known.split_off(stored_count);
+    for (name, value) in new_secrets {
         control.execute(Command::SetSecret { name, value, audience: None }).await?;
     }
+
     Ok(concealed)
+}
+
+/// Returns the secrets whose names start with `scope`, as far as this node can read them.
+fn readable_secrets(node: &Node, scope: &str) -> Vec<(SecretName, SecretValue)> {
+    let mut readable = Vec::new();
+    for secret in node.secrets() {
+        if secret.name.as_str().starts_with(scope)
+            && let Ok(opened) = node.open_secrets(&[secret.name])
+        {
+            readable.extend(opened);
+        }
+    }
+    readable
+}
+
+/// Returns the name of the secret in `known` that holds `credential`. If there is none, appends a
+/// secret with a random name in the scope of the setting `key`.
+fn find_or_add_secret(
+    known: &mut Vec<(SecretName, SecretValue)>,
+    key: &Name,
+    credential: &str,
+) -> Result<SecretName, String> {
+    if let Some((name, _)) = known.iter().find(|(_, secret)| secret.reveal() == credential) {
+        return Ok(name.clone());
+    }
+
+    let id = entropy::bytes::<4>().map_err(|error| error.to_string())?;
+    let name = SecretName::new(&format!("{key}/CREDENTIAL_{}", hex(&id)))
+        .map_err(|error| error.to_string())?;
+    let secret = SecretValue::new(credential.to_owned()).map_err(|error| error.to_string())?;
+
+    known.push((name.clone(), secret));
+    Ok(name)
 }

@@ -1,4 +1,8 @@
 //! Commands about sessions, in which agents, models and people vote, review or negotiate.
+//!
+//! A session is one run of a protocol, such as a majority vote, about a text: its *subject*. This
+//! module turns a request into a `SessionPlan`, with resolved participants and default timeouts,
+//! and proposes the plan to the Raft log. `decide::sessions` then asks the participants.
 
 mod ask;
 mod participants;
@@ -34,8 +38,8 @@ use crate::{
 pub struct StartSession {
     /// Name of the protocol, as listed by `protocol.list`.
     pub protocol: String,
-    /// Subject of the session, for participants and people. Of a subject with more than 1,024 bytes,
-    /// lists show the beginning, and `session.subject` returns the rest.
+    /// Subject of the session, for participants and people. If it has more than 1,024 bytes, lists
+    /// show only its beginning, and `session.subject` returns the whole text.
     #[serde(default)]
     #[ts(optional, as = "Option<String>")]
     pub subject: String,
@@ -60,7 +64,7 @@ pub struct StartSession {
     /// Timeout for the session in milliseconds; default 60,000, and with a model or a person ten
     /// times the timeout for a response.
     pub timeout_ms: Option<u64>,
-    /// Percentage of participants that must respond for a result; default: that of the protocol.
+    /// Percentage of participants that must respond for a result; the protocol sets the default.
     pub quorum_percent: Option<u8>,
     /// Reaction to a failed participant; default `continue`.
     pub on_failure: Option<FailurePolicy>,
@@ -170,9 +174,11 @@ pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<S
     let key = key(request.key.clone())?;
     let sessions = &caller.session_client;
     let requester = caller.acting_name(request.session.clone())?;
+
     let plan = SessionPlan { requester, ..build_plan(caller, request).await? };
     let response = sessions.propose(SessionCommand::Start(Box::new(plan)), key).await?;
     let SessionResponse::Started { session } = response else { return Err(unexpected(&response)) };
+
     let view = if wait.is_zero() { None } else { sessions.session(session, wait).await? };
     Ok(SessionStarted { session, view })
 }
@@ -188,10 +194,12 @@ pub(super) async fn whole_subject(
 ) -> ApiResult<String> {
     let caller = &control.caller;
     let view = get(caller, GetSession { session: request.session }).await?;
+
     let sessions = &caller.session_client;
     let Some((stored, origin)) = sessions.stored_subject(request.session) else {
         return Ok(view.row.subject);
     };
+
     subject::load(&sessions.content, stored.content, origin).await.map_err(subject_error)
 }
 
@@ -213,11 +221,14 @@ pub(super) async fn cancel(control: &Control, request: CancelSession) -> ApiResu
 
 pub(super) async fn answer(caller: &Caller, request: AnswerInSession) -> ApiResult<()> {
     let AnswerInSession { session, round, agent, answer } = request;
-    let reason = || "specify the agent that answers".to_owned();
-    let agent = caller.acting_name(agent)?;
-    let agent = agent.ok_or_else(|| ErrorCode::BadArguments { reason: reason() })?;
-    let instance = caller.session_client.local_instance(&agent);
-    let epoch = instance.ok_or_else(|| ErrorCode::NotRunningHere { name: agent.clone() })?.epoch;
+    let Some(agent) = caller.acting_name(agent)? else {
+        return Err(bad_arguments("specify the agent that answers".to_owned()));
+    };
+    let Some(instance) = caller.session_client.local_instance(&agent) else {
+        return Err(ErrorCode::NotRunningHere { name: agent }.into());
+    };
+    let epoch = instance.epoch;
+
     let command =
         SessionCommand::Answer { session, round, agent, epoch, response: answer.to_string() };
     caller.session_client.propose(command, None).await?;
@@ -249,47 +260,73 @@ async fn build_plan(caller: &Caller, request: StartSession) -> ApiResult<Session
     let sessions = &caller.session_client;
     let participants =
         find_participants(caller, request.participants, request.capabilities).await?;
-    let agents = participants.iter().filter(|(_, kind)| kind.is_none());
-    let names: Vec<Name> = agents.map(|(name, _)| name.clone()).collect();
-    let all_names = names.iter().chain(&request.spares).cloned().collect();
-    if let Some(name) = sessions.find_unknown_agent(all_names).await? {
+
+    let agents: Vec<Name> = participants
+        .iter()
+        .filter(|participant| participant.kind.is_none())
+        .map(|participant| participant.name.clone())
+        .collect();
+    let agents_and_spares = agents.iter().chain(&request.spares).cloned().collect();
+    if let Some(name) = sessions.find_unknown_agent(agents_and_spares).await? {
         return Err(ErrorCode::UnknownAgent { name }.into());
     }
+
     let mut options = request.options;
-    let priced_protocol = protocol(&request.protocol)
-        .filter(|description| description.options.iter().any(|option| option.name == "prices"));
-    if let Some(description) = priced_protocol
-        && options.get("prices").is_none_or(String::is_empty)
-    {
-        let prices = sessions.token_prices(names).await?;
-        let price_option = BTreeMap::from([("prices".to_owned(), prices)]);
-        // The prices come from the metadata of the agents. Invalid prices fail the session only if
-        // it has a budget (`credits`); otherwise they are left out.
-        if options.contains_key("credits")
-            || SessionOptions::new(description.options, &price_option).is_ok()
-        {
-            options.extend(price_option);
+    add_default_prices(caller, &request.protocol, agents, &mut options).await?;
+
+    let mut plan = SessionPlan::new(&request.protocol, Vec::new());
+    for NamedParticipant { name, kind } in participants {
+        if let Some(kind) = kind {
+            plan.kinds.insert(name.clone(), kind);
+            plan.participants.push((name, None));
+        } else {
+            let instance = sessions.agent_instance(&name);
+            plan.participants.push((name, instance));
         }
     }
-    let mut plan = SessionPlan::new(&request.protocol, Vec::new());
-    for (name, kind) in participants {
-        let instance = sessions.agent_instance(&name).filter(|_| kind.is_none());
-        plan.kinds.extend(kind.map(|kind| (name.clone(), kind)));
-        plan.participants.push((name, instance));
-    }
+
     plan.options = options;
     plan.spares = request.spares;
     set_timeouts(&mut plan, request.answer_timeout_ms, request.timeout_ms);
     set_subject(caller, &mut plan, request.subject, request.stored_subject).await?;
+
     plan.quorum_percent = request.quorum_percent;
     plan.on_failure = request.on_failure.unwrap_or_default();
     plan.messages = request.max_messages;
     plan.priority = request.priority.unwrap_or_default();
     plan.tags = request.tags;
     plan.domain = request.domain.unwrap_or(plan.domain);
+
     Ok(plan)
 }
 
+/// Fills in the option `prices` from the metadata of `agents`, if the protocol has that option and
+/// the request leaves it empty.
+async fn add_default_prices(
+    caller: &Caller,
+    protocol_name: &str,
+    agents: Vec<Name>,
+    options: &mut BTreeMap<String, String>,
+) -> ApiResult<()> {
+    let Some(description) = protocol(protocol_name) else { return Ok(()) };
+    let takes_prices = description.options.iter().any(|option| option.name == "prices");
+    let has_prices = options.get("prices").is_some_and(|prices| !prices.is_empty());
+    if !takes_prices || has_prices {
+        return Ok(());
+    }
+
+    let prices = caller.session_client.token_prices(agents).await?;
+    let price_option = BTreeMap::from([("prices".to_owned(), prices)]);
+
+    // Invalid prices fail the session only if it has a budget; otherwise they are left out.
+    let has_budget = options.contains_key("credits");
+    if has_budget || SessionOptions::new(description.options, &price_option).is_ok() {
+        options.extend(price_option);
+    }
+    Ok(())
+}
+
+/// Returns the participants that `texts` name, or else the agents that have all `capabilities`.
 async fn find_participants(
     caller: &Caller,
     texts: Option<Vec<String>>,
@@ -304,13 +341,17 @@ async fn find_participants(
                 let workers = views.nodes.iter().filter(|node| node.role >= Role::Worker);
                 members.extend(workers.map(|node| (node.id, node.name.clone())));
             }
+
             participants::resolve(&texts, &members).map_err(bad_arguments)
         }
         (None, Some(capabilities)) => {
-            let accepts_messages = |spec: &AgentSpec| !spec.accepts_no_messages();
-            let names =
-                caller.messages().agents_with_capabilities(capabilities, accepts_messages).await?;
-            Ok(names.into_iter().map(|name| (name, None)).collect())
+            let names = caller
+                .messages()
+                .agents_with_capabilities(capabilities, |spec: &AgentSpec| {
+                    !spec.accepts_no_messages()
+                })
+                .await?;
+            Ok(names.into_iter().map(|name| NamedParticipant { name, kind: None }).collect())
         }
         (Some(_), Some(_)) | (None, None) => {
             Err(bad_arguments("either participants or capabilities".to_owned()))
@@ -320,12 +361,16 @@ async fn find_participants(
 
 /// Sets the timeouts; the defaults suit the slowest kind of participant.
 fn set_timeouts(plan: &mut SessionPlan, answer_ms: Option<u64>, session_ms: Option<u64>) {
-    if !plan.kinds.is_empty() {
+    let has_models_or_people = !plan.kinds.is_empty();
+    if has_models_or_people {
         let has_person = plan.kinds.keys().any(|name| plan.is_person(name));
         plan.answer_timeout_ms = if has_person { PERSON_TIMEOUT_MS } else { MODEL_TIMEOUT_MS };
+
         let all_rounds_ms = answer_ms.unwrap_or(plan.answer_timeout_ms).saturating_mul(MAX_ROUNDS);
-        plan.timeout_ms = all_rounds_ms.min(SessionPlan::TIMEOUT_RANGE_MS.1);
+        let (_, max_timeout_ms) = SessionPlan::TIMEOUT_RANGE_MS;
+        plan.timeout_ms = all_rounds_ms.min(max_timeout_ms);
     }
+
     plan.timeout_ms = session_ms.unwrap_or(plan.timeout_ms);
     // The default timeout for a response is capped at the timeout of the session.
     plan.answer_timeout_ms =
@@ -347,14 +392,21 @@ async fn set_subject(
         }
         Some(_) => return Err(bad_arguments("either a subject or stored files".to_owned())),
     };
+
     let Some(first_line) = text.lines().find(|line| !line.trim().is_empty()) else {
-        let reason = || bad_arguments("models and people need a subject".to_owned());
-        return if plan.kinds.is_empty() { Ok(()) } else { Err(reason()) };
+        let has_only_agents = plan.kinds.is_empty();
+        if has_only_agents {
+            return Ok(());
+        }
+        return Err(bad_arguments("models and people need a subject".to_owned()));
     };
+
     if text.len() <= SessionPlan::MAX_SUBJECT_BYTES {
         plan.subject = text;
         return Ok(());
     }
+
+    // An agent receives the whole subject in a call, so the subject has to fit into one.
     let has_agents = plan.participants.len() > plan.kinds.len() || !plan.spares.is_empty();
     if has_agents
         && serde_json::Value::from(text.as_str()).to_string().len() > MAX_AGENT_SUBJECT_LEN
@@ -362,6 +414,8 @@ async fn set_subject(
         let max_kib = MAX_AGENT_SUBJECT_LEN >> 10;
         return Err(bad_arguments(format!("a subject for agents has at most {max_kib} KiB")));
     }
+
+    // The log gets only an excerpt, and a reference to the stored text.
     plan.subject = Excerpt::new(first_line).into();
     plan.stored_subject = Some(subject::store(content, text).await.map_err(subject_error)?);
     Ok(())

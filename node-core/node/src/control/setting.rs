@@ -1,4 +1,8 @@
 //! Commands about settings.
+//!
+//! Settings are replicated through the Raft log. Each change creates a numbered version, which can
+//! be compared with others or restored. A node can also override settings for itself until it
+//! stops.
 
 use covey_cluster_logic::settings::{
     SettingChange, SettingEdit, SettingsCommand, SettingsVersionView,
@@ -110,11 +114,14 @@ pub(super) async fn change(
     request: ChangeSettings,
 ) -> ApiResult<SettingsChanged> {
     let ChangeSettings { mut changes, expected, queue, key } = request;
+
+    // Every member stores the settings, so credentials move into secrets first.
     for change in &mut changes {
         if let Some(value) = &mut change.value {
             *value = secret::conceal(control, &change.key, value).await?;
         }
     }
+
     let command = SettingsCommand::Change { changes, expected };
     let key = dispatch::key(key)?;
     Ok(control.node.change_settings(SettingRequest { command, key, queue }).await?)
@@ -155,9 +162,10 @@ pub(super) async fn diff(control: &Control, request: DiffSettings) -> ApiResult<
 }
 
 pub(super) async fn withdraw(control: &Control, request: WithdrawSetting) -> ApiResult<()> {
-    let withdrawn = control.node.settings().withdraw(&request.id).await;
-    if withdrawn.map_err(LocalSettingsError::from)? {
-        return Ok(());
+    let was_queued =
+        control.node.settings().withdraw(&request.id).await.map_err(LocalSettingsError::from)?;
+    if !was_queued {
+        return Err(ErrorCode::bad_value("id", request.id).into());
     }
-    Err(ErrorCode::bad_value("id", request.id).into())
+    Ok(())
 }

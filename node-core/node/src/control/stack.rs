@@ -1,4 +1,8 @@
-//! Commands that list the projects of Compose, and that release stacks. An adoption is an import.
+//! Commands that move stacks between Docker Compose and Covey.
+//!
+//! A stack is an agent that consists of containers. Covey *adopts* a project of Compose by taking
+//! it over as a stack, and *releases* a stack by handing it back. This module finds the projects
+//! and releases stacks; an adoption is started by the commands in `import`.
 
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
@@ -47,29 +51,36 @@ pub struct ReleaseStack {
 pub struct FoundStacks {
     /// Projects by computer and name, those of this computer first.
     pub stacks: Vec<FoundStack>,
-    /// Reason why the engine of this computer was not read.
+    /// Reason why the container engine of this computer could not be read.
     pub error: Option<String>,
 }
 
-/// End of a release.
+/// Outcome of a release.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ReleaseOutcome {
-    /// Sentences on the failure, and on the state of the stack; `None` after a success.
+    /// Description of the failure and of the state of the stack; `None` after a success.
     pub error: Option<String>,
 }
 
 pub(super) async fn list(control: &Control, _: ListFoundStacks) -> ApiResult<FoundStacks> {
-    let (me, rpc) = (control.node.id(), &control.node.parts.rpc);
+    let me = control.node.id();
+    let rpc = &control.node.parts.rpc;
     let nodes = [vec![me], rpc.peers()].concat();
 
     let mut found = FoundStacks::default();
     for (node, response) in rpc.query_all(&nodes, &FoundStacksQuery).await {
-        match response.unwrap_or_else(|| Err("the container engine does not answer".to_owned())) {
-            Ok(stacks) => found.stacks.extend(stacks.into_iter().filter(|it| it.node == node)),
+        let result =
+            response.unwrap_or_else(|| Err("the container engine does not answer".to_owned()));
+        match result {
+            // A node may report only its own projects.
+            Ok(stacks) => {
+                found.stacks.extend(stacks.into_iter().filter(|stack| stack.node == node));
+            }
             Err(error) if node == me => found.error = Some(error),
             Err(_) => {}
         }
     }
+
     Ok(found)
 }
 
@@ -84,6 +95,7 @@ pub(super) async fn cancel(control: &Control, request: CancelStackCopy) -> ApiRe
     if control.node.parts.stacks.cancel_copy(&request.name) {
         return Ok(());
     }
+
     let reason = format!("this computer is not copying the data of {}", request.name);
     Err(ErrorCode::BadArguments { reason }.into())
 }
@@ -101,9 +113,11 @@ pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResu
         plan.files.clear();
     }
 
+    // The work owns its data, because it continues if the client disconnects.
     let commands = control.clone();
     let work = async move {
-        Ok::<_, PlanError>(ReleaseOutcome { error: stacks::release(&commands, &plan).await.err() })
+        let error = stacks::release(&commands, &plan).await.err();
+        Ok::<_, PlanError>(ReleaseOutcome { error })
     };
     Ok(control.data.run(&control.node, [request.name], Box::pin(work)).await?)
 }

@@ -1,4 +1,8 @@
-//! Commands about the compose text of a stack. None returns the hidden value of a variable.
+//! Commands that read, compare and edit the compose text of a stack.
+//!
+//! Covey keeps the compose files from which each version of a stack was made. A *draft* is a text
+//! that a person has pasted or edited; it is planned and applied like any other import. No command
+//! returns the hidden value of a variable.
 
 use covey_import::{FileDiff, StackFile, StackVariable};
 use covey_types::{Name, NodeId, agent::difference::FieldChange};
@@ -26,16 +30,16 @@ pub struct GetStackText {
 pub struct StackText {
     /// Id of this text, which an edit names as its base.
     pub revision: String,
-    /// Compose files, the first one first.
+    /// Compose files, in the order in which they were given.
     pub files: Vec<StackFile>,
     pub variables: Vec<StackVariable>,
     /// Path of the file that the text came from; `None` if it was pasted.
     pub file: Option<String>,
-    /// Folder in which relative paths begin.
+    /// Folder against which relative paths are resolved.
     pub folder: String,
-    /// Node with that file and that folder.
+    /// Node that has `file` and `folder`.
     pub node: Option<NodeId>,
-    /// Changes by other commands to the version in effect, which the text does not show.
+    /// Changes that other commands made to the version in effect, and that the text does not show.
     pub outside_changes: Vec<FieldChange>,
 }
 
@@ -46,7 +50,7 @@ pub struct StackText {
 pub struct CompareStackVersions {
     pub name: Name,
     pub from: u32,
-    /// Default: the version in effect.
+    /// Version to compare with; default: the version in effect.
     pub to: Option<u32>,
 }
 
@@ -84,7 +88,7 @@ pub struct ApplyStack {
     pub draft: StackDraft,
     /// Lets a pasted text replace an agent of the same name; default `false`.
     pub replace: Option<bool>,
-    /// Agents and schedules to remove, of those that the text no longer has; default: none.
+    /// Agents and schedules to remove, among those that the text no longer has; default: none.
     pub remove: Option<Vec<Name>>,
 }
 
@@ -138,21 +142,26 @@ pub(super) async fn plan(control: &Control, request: PlanStack) -> ApiResult<Imp
         let stored = StoredStack::read(&control.node, &name, None).await?;
         plan.omit_known(&stored.spec, &stored.sources);
     }
+
     Ok(preview)
 }
 
 pub(super) async fn apply(control: &Control, request: ApplyStack) -> ApiResult<Vec<ImportOutcome>> {
     let ApplyStack { name, draft, replace, remove } = request;
     let is_pasted = draft.base == DraftBase::Empty;
-    let plan = Box::pin(stack_text::plan(&control.node, &name, draft)).await?;
-    let plan = plan.map_err(|error| ErrorCode::BadSpec { reason: error.message })?;
+    let plan = Box::pin(stack_text::plan(&control.node, &name, draft))
+        .await?
+        .map_err(|error| ErrorCode::BadSpec { reason: error.message })?;
 
-    // If a bind mount created the folder, it would belong to root.
-    if is_pasted && let Some(sources) = plan.agents.iter().find_map(|it| it.sources.as_ref()) {
+    // Create the folder of a pasted text now: if a bind mount created it, it would belong to root.
+    if is_pasted && let Some(sources) = plan.agents.iter().find_map(|agent| agent.sources.as_ref())
+    {
         let path = sources.folder.clone();
-        let result = tokio::fs::create_dir_all(&path).await;
-        result.map_err(|error| StackTextError::File { path, error })?;
+        if let Err(error) = tokio::fs::create_dir_all(&path).await {
+            return Err(StackTextError::File { path, error }.into());
+        }
     }
+
     Box::pin(import::start(control, StartImport { plan, replace, remove })).await
 }
 
@@ -172,6 +181,7 @@ impl From<StackTextError> for ApiError {
                 return ErrorCode::Unavailable { reason }.into();
             }
         };
+
         let why = format!("Covey cannot do that: {reason}.").into();
         Self { why, next: next.into(), ..ErrorCode::BadArguments { reason }.into() }
     }

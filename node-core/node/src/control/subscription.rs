@@ -1,4 +1,8 @@
-//! Subscriptions to topics.
+//! Subscriptions, by which clients such as the panel follow a topic.
+//!
+//! A subscriber receives *frames*: first a snapshot of the topic's rows, then patches. Each kind of
+//! topic has a *feed*, which remembers what was sent and computes the next frame. While nothing
+//! changes, empty patches tell the subscriber that the node is still alive.
 
 mod log;
 mod table;
@@ -49,11 +53,24 @@ enum TopicFeed {
 /// Numbers the frames of a subscription, and decides on keep-alive frames.
 #[derive(Debug)]
 struct FrameWriter {
+    /// Id of the subscription, which every frame carries.
     id: u64,
     topic: &'static str,
+    /// Sequence number of the last frame.
     seq: u64,
     /// Time at which a keep-alive frame is due, unless another frame is sent before.
     keep_alive_at: Instant,
+}
+
+/// Reason why the wait of a feed has ended.
+#[derive(Debug, PartialEq)]
+enum Wakeup {
+    /// The source of the feed has changed.
+    Changed,
+    /// Nothing has changed for so long that this frame is due.
+    KeepAlive(Frame),
+    /// The source of the feed is gone.
+    Closed,
 }
 
 /// Feed of the changes of names, in order.
@@ -63,7 +80,7 @@ struct NameFeed {
     prefix: String,
     /// Number of the last sent change; `None` before the snapshot.
     cursor: Option<u64>,
-    /// Number of the newest change in the registry.
+    /// Number of the newest change in the name registry.
     head_receiver: watch::Receiver<u64>,
 }
 
@@ -90,6 +107,7 @@ impl Subscription {
         let frames = FrameWriter::new(id, &topic);
         let deferred = DeferredChanges::new();
         let viewport = deferred.viewport();
+
         let feed = match topic {
             Topic::Logs { name } => TopicFeed::Log(LogFeed::new(frames, name)),
             Topic::Names { prefix } => TopicFeed::Names(NameFeed {
@@ -108,6 +126,7 @@ impl Subscription {
             | Topic::Pairing
             | Topic::Events) => TopicFeed::Table(TableFeed::new(id, table, node.views(), deferred)),
         };
+
         Self { node, viewport, feed }
     }
 
@@ -147,23 +166,36 @@ impl TopicFeed {
 impl NameFeed {
     async fn next(&mut self, node: &NodeHandle) -> Option<Frame> {
         let Some(mut cursor) = self.cursor else {
+            // Only future changes are sent, so the snapshot is empty.
             self.cursor = Some(*self.head_receiver.borrow_and_update());
             return Some(self.frames.frame(RowChanges::snapshot()));
         };
+
         loop {
+            // This precedes the read, so that a change during the read ends the wait below.
             self.head_receiver.mark_unchanged();
             let prefix = self.prefix.clone();
-            let read_changes = move |node: &Node| node.registry().changes().after(cursor, &prefix);
-            let (changes, next) = node.read(read_changes).await.ok()?;
-            let has_advanced = std::mem::replace(&mut cursor, next) != next;
+            let (changes, next_cursor) = node
+                .read(move |node: &Node| node.registry().changes().after(cursor, &prefix))
+                .await
+                .ok()?;
+
+            let has_advanced = next_cursor != cursor;
+            cursor = next_cursor;
             self.cursor = Some(cursor);
+
             if !changes.is_empty() {
                 return Some(self.frames.frame(name_rows(&changes)));
             }
-            if !has_advanced
-                && let Some(keep_alive) = self.frames.wait(&mut self.head_receiver).await?
-            {
-                return Some(keep_alive);
+            if has_advanced {
+                // The changes that were read concern other names, but more may follow them.
+                continue;
+            }
+
+            match self.frames.wait(&mut self.head_receiver).await {
+                Wakeup::Changed => {}
+                Wakeup::KeepAlive(frame) => return Some(frame),
+                Wakeup::Closed => return None,
             }
         }
     }
@@ -185,19 +217,21 @@ impl SettingsFeed {
         loop {
             let head = *self.versions.borrow_and_update();
             let is_snapshot = self.cursor.is_none();
-            let cursor = self.cursor.unwrap_or_else(|| self.after.unwrap_or(head));
+            let cursor = self.cursor.or(self.after).unwrap_or(head);
+
             let new_versions = node.settings().versions(cursor);
             self.cursor = Some(new_versions.last().map_or(cursor, |version| version.version));
+
             if is_snapshot || !new_versions.is_empty() {
                 let rows = new_versions.iter().map(rows::row).collect();
-                return Some(self.frames.frame(RowChanges {
-                    rows,
-                    is_snapshot,
-                    ..RowChanges::default()
-                }));
+                let changes = RowChanges { rows, is_snapshot, ..RowChanges::default() };
+                return Some(self.frames.frame(changes));
             }
-            if let Some(keep_alive) = self.frames.wait(&mut self.versions).await? {
-                return Some(keep_alive);
+
+            match self.frames.wait(&mut self.versions).await {
+                Wakeup::Changed => {}
+                Wakeup::KeepAlive(frame) => return Some(frame),
+                Wakeup::Closed => return None,
             }
         }
     }
@@ -209,25 +243,30 @@ impl FrameWriter {
         Self { id, topic: topic.name(), seq: 0, keep_alive_at }
     }
 
+    /// Wraps `changes` in the next frame, and postpones the keep-alive frame.
     fn frame(&mut self, changes: RowChanges) -> Frame {
         self.seq += 1;
         self.keep_alive_at = Instant::now() + Subscription::SILENCE_TIMEOUT;
+
         let RowChanges { rows, removed, is_snapshot, .. } = changes;
-        let id = self.id;
-        let seq = self.seq;
-        let topic = self.topic.to_owned();
-        let rows = FrameRows { id, topic, seq, at: clock::wall(), rows, removed };
+        let rows = FrameRows {
+            id: self.id,
+            topic: self.topic.to_owned(),
+            seq: self.seq,
+            at: clock::wall(),
+            rows,
+            removed,
+        };
+
         if is_snapshot { Frame::Snapshot(rows) } else { Frame::Patch(rows) }
     }
 
-    /// Waits for a change of `head`.
-    ///
-    /// Returns `Some(None)` after a change, `Some(Some(frame))` if a keep-alive frame is due first,
-    /// and `None` if the sender of `head` is gone.
-    async fn wait(&mut self, head: &mut watch::Receiver<u64>) -> Option<Option<Frame>> {
+    /// Waits until `head` changes or a keep-alive frame is due.
+    async fn wait(&mut self, head: &mut watch::Receiver<u64>) -> Wakeup {
         match timeout_at(self.keep_alive_at, head.changed()).await {
-            Ok(changed) => changed.ok().map(|()| None),
-            Err(Elapsed { .. }) => Some(Some(self.frame(RowChanges::default()))),
+            Ok(Ok(())) => Wakeup::Changed,
+            Ok(Err(_)) => Wakeup::Closed,
+            Err(Elapsed { .. }) => Wakeup::KeepAlive(self.frame(RowChanges::default())),
         }
     }
 }
@@ -244,9 +283,9 @@ mod tests {
 
         let keep_alive = frames.wait(&mut head_receiver).await;
 
-        let Some(Some(Frame::Patch(rows))) = keep_alive else { panic!("{keep_alive:?}") };
+        let Wakeup::KeepAlive(Frame::Patch(rows)) = keep_alive else { panic!("{keep_alive:?}") };
         assert_eq!((start.elapsed(), rows.rows.len()), (Subscription::SILENCE_TIMEOUT, 0));
         head.send_replace(4);
-        assert_eq!(frames.wait(&mut head_receiver).await, Some(None));
+        assert_eq!(frames.wait(&mut head_receiver).await, Wakeup::Changed);
     }
 }

@@ -1,4 +1,8 @@
 //! Commands about tasks, and about their distribution to agents.
+//!
+//! A task is a call for any agent that has the required capabilities. Tasks with the same
+//! capabilities form a queue in the cluster state. Jobs, which run commands, are stored as tasks
+//! too, but cannot be submitted here.
 
 mod balancer;
 
@@ -145,13 +149,17 @@ pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<T
     let SubmitTasks { tasks, session, traceparent } = request;
     let session = caller.acting_name(session)?;
     let trace = traceparent.or(caller.trace);
-    // The trace is set after the idempotency key has been derived from the task, because a retry
-    // with the same key may belong to another trace.
-    let to_task = |request: NewTaskRequest| -> ApiResult<NewTask> {
-        Ok(NewTask { trace, ..request.into_task(session.clone(), caller)? })
-    };
-    let tasks: ApiResult<Vec<NewTask>> = tasks.into_iter().map(to_task).collect();
-    Ok(TasksSubmitted { tasks: caller.task_client.submit(tasks?).await? })
+
+    let mut new_tasks = Vec::new();
+    for task_request in tasks {
+        let mut task = task_request.into_task(session.clone(), caller)?;
+        // The trace is set after the idempotency key has been derived from the task, because a
+        // retry with the same key may belong to another trace.
+        task.trace = trace;
+        new_tasks.push(task);
+    }
+
+    Ok(TasksSubmitted { tasks: caller.task_client.submit(new_tasks).await? })
 }
 
 pub(super) async fn get(caller: &Caller, request: GetTask) -> ApiResult<TaskView> {
@@ -164,6 +172,7 @@ pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<Tas
     let ListTasks { queue, state, before, limit } = request;
     let limit = up_to("limit", limit.unwrap_or(DEFAULT_LIST_LIMIT), MAX_LIST_LIMIT)?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
+
     control.node.primitives().wait_for_group().await?;
     Ok(control.caller.task_client.list(&TaskFilter { queue, state, before, limit })?)
 }
@@ -171,8 +180,12 @@ pub(super) async fn list(control: &Control, request: ListTasks) -> ApiResult<Tas
 pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<TasksWaited> {
     let WaitForTasks { tasks, wait_ms } = request;
     let wait = wait_time("wait_ms", wait_ms, MAX_WAIT)?;
+
     let reply = caller.task_client.wait(check_task_count(tasks)?, wait).await?;
-    reply.tasks.iter().try_for_each(|view| check_access(caller, view))?;
+    for view in &reply.tasks {
+        check_access(caller, view)?;
+    }
+
     Ok(reply)
 }
 
@@ -185,11 +198,12 @@ fn check_access(caller: &Caller, view: &TaskView) -> ApiResult<()> {
 pub(super) async fn cancel(caller: &Caller, request: CancelTasks) -> ApiResult<TasksCancelled> {
     let tasks = check_task_count(request.tasks)?;
     let are_children = caller.job().is_some_and(|job| tasks.iter().all(|id| job.has_child(*id)));
-    let tasks = match caller.name().filter(|_| !are_children) {
-        Some(name) => caller.task_client.cancel_own(&name, tasks).await?,
-        None => caller.task_client.cancel(tasks).await?,
+
+    let cancelled = match caller.name() {
+        Some(program) if !are_children => caller.task_client.cancel_own(&program, tasks).await?,
+        _ => caller.task_client.cancel(tasks).await?,
     };
-    Ok(TasksCancelled { tasks })
+    Ok(TasksCancelled { tasks: cancelled })
 }
 
 fn check_task_count(tasks: Vec<u64>) -> ApiResult<Vec<u64>> {
@@ -216,12 +230,14 @@ impl NewTaskRequest {
         } = self;
         let agent = caller.agent();
         let key = key.as_ref().map(validate_key).transpose()?;
+
         if capabilities.iter().any(|capability| capability == JobQueue::WORD) {
             // The job queue is closed to tasks, because agents may submit tasks but must not start
             // programs.
             let reason = "a task is no job: `job.run` and `schedule.add` run commands".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
+
         let task = NewTask {
             queue: queue(&capabilities)?,
             payload: TaskPayload::Call {
@@ -241,24 +257,25 @@ impl NewTaskRequest {
             map: None,
             signature: None,
         };
+        let Some(key) = key else { return Ok(task) };
+
+        // The stored key also covers the submitter and the task itself, so it is derived last.
         let node = caller.primitives.consensus.node();
-        let agent = agent.map(|agent| &agent.name);
-        let key = key.map(|key| {
-            RequestKey::new(key, node, agent, &TaskCommand::Submit(vec![task.clone()]).into())
-        });
-        Ok(NewTask { key, ..task })
+        let agent_name = agent.map(|agent| &agent.name);
+        let submission = TaskCommand::Submit(vec![task.clone()]);
+        let request_key = RequestKey::new(key, node, agent_name, &submission.into());
+
+        Ok(NewTask { key: Some(request_key), ..task })
     }
 }
 
 /// Validates a JSON Schema and returns its text.
 fn validate_schema(check: &serde_json::Value) -> ApiResult<String> {
-    let text = check.to_string();
-    SchemaValidator::new(check)
-        .map(|_check| text)
-        .map_err(|reason| ErrorCode::bad_value("check", reason).into())
+    SchemaValidator::new(check).map_err(|reason| ErrorCode::bad_value("check", reason))?;
+    Ok(check.to_string())
 }
 
-/// Validates the length of a key, 1 to 64 bytes: deserialisation does not.
+/// Checks that a key has 1 to 64 bytes, which its deserialisation does not check.
 fn validate_key(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
     IdempotencyKey::new(key.as_str())
         .ok_or_else(|| ErrorCode::bad_value("key", key.as_str()).into())
@@ -266,7 +283,6 @@ fn validate_key(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
 
 /// Returns the queue of the tasks that require `capabilities`.
 fn queue(capabilities: &[String]) -> ApiResult<Queue> {
-    Queue::from_words(capabilities).map_err(|_error: covey_cluster_logic::tasks::QueueError| {
-        ErrorCode::bad_value("capabilities", capabilities.join("+")).into()
-    })
+    Queue::from_words(capabilities)
+        .map_err(|_| ErrorCode::bad_value("capabilities", capabilities.join("+")).into())
 }

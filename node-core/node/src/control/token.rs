@@ -1,4 +1,8 @@
 //! Access token of the control interface.
+//!
+//! A client presents the token to use the node's commands. In the other direction, the node can
+//! prove that it knows the token, so that a client does not hand it to another program that
+//! listens on the port.
 
 use std::fmt;
 
@@ -23,7 +27,7 @@ impl Token {
         hex(&self.0)
     }
 
-    /// Derives the token that reads `/metrics` alone, and does not reveal this token.
+    /// Derives a token that may only read `/metrics`, and from which this token cannot be computed.
     pub(crate) fn for_metrics(&self) -> Self {
         Self(blake3::derive_key("covey 1 token for metrics", &self.0))
     }
@@ -40,7 +44,10 @@ impl Token {
     pub fn proof(&self, nonce: &[u8; 32], port: u16) -> String {
         // The HMAC key is the token's 64 hexadecimal digits, which fill one SHA-256 block exactly.
         let mut key = Key::<Hmac<Sha256>>::default();
-        key.iter_mut().zip(self.reveal().bytes()).for_each(|(byte, digit)| *byte = digit);
+        for (byte, digit) in key.iter_mut().zip(self.reveal().bytes()) {
+            *byte = digit;
+        }
+
         let mut mac = Hmac::<Sha256>::new(&key);
         mac.update(format!("{} {port}", hex(nonce)).as_bytes());
         format!("{port} {}", hex(&mac.finalize().into_bytes()))
@@ -49,8 +56,10 @@ impl Token {
     /// Returns `true` if `text` is the token in hexadecimal; compares in constant time.
     #[must_use]
     pub fn is(&self, text: &str) -> bool {
+        let Some(bytes) = unhex::<32>(text) else { return false };
+
         // `blake3::Hash` compares in constant time.
-        unhex(text).is_some_and(|bytes| blake3::Hash::from(bytes) == blake3::Hash::from(self.0))
+        blake3::Hash::from(bytes) == blake3::Hash::from(self.0)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Command that lists the tools of MCP servers.
+//! Command that lists the tools of the agents that are Model Context Protocol (MCP) servers.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control};
-use crate::serve::mcp::{McpList, McpTool, find_tools};
+use crate::serve::mcp::{McpList, McpTool, ServerLists, find_tools};
 
 /// Lists the tools of MCP servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -41,24 +41,42 @@ pub struct ToolView {
 }
 
 pub(super) async fn list(control: &Control, request: ListTools) -> ApiResult<Vec<ToolView>> {
-    let ListTools { name, search } = request;
-    let options_by_agent = |node: &Node| -> BTreeMap<Name, McpOptions> {
-        node.specs().filter_map(|spec| Some((spec.name.clone(), spec.mcp.clone()?))).collect()
-    };
     let options = control.node.read(options_by_agent).await?;
-    let lists = control.node.parts.mcp.lists().borrow().clone();
-    let lists = lists.iter().filter(|(agent, _)| name.as_ref().is_none_or(|name| name == *agent));
-    let tools = lists.flat_map(|(agent, lists)| {
-        let tools = lists.get(&McpList::Tools).into_iter().flatten();
-        tools.filter_map(move |tool| Some((agent.clone(), serde_json::from_str(tool).ok()?)))
-    });
-    let matches = find_tools(tools.collect(), search.as_deref().unwrap_or_default());
-    let view = |(agent, tool): (Name, McpTool)| {
+    let servers = control.node.parts.mcp.lists().borrow().clone();
+    let tools = parse_tools(&servers, request.name.as_ref());
+
+    let mut views = Vec::new();
+    for (agent, tool) in find_tools(tools, request.search.as_deref().unwrap_or_default()) {
         let McpTool { name, title, description, input_schema } = tool;
         let needs_approval =
             options.get(&agent).is_some_and(|options| options.needs_approval(&name));
         let schema = input_schema.get().to_owned();
-        ToolView { agent, name, title, description, schema, needs_approval }
-    };
-    Ok(matches.into_iter().map(view).collect())
+        views.push(ToolView { agent, name, title, description, schema, needs_approval });
+    }
+
+    Ok(views)
+}
+
+/// Returns the MCP options of each agent that has some.
+fn options_by_agent(node: &Node) -> BTreeMap<Name, McpOptions> {
+    node.specs().filter_map(|spec| Some((spec.name.clone(), spec.mcp.clone()?))).collect()
+}
+
+/// Returns the tools of `only_agent`, or of all servers, each with the name of its agent. Entries
+/// that are not valid tools are skipped.
+fn parse_tools(servers: &ServerLists, only_agent: Option<&Name>) -> Vec<(Name, McpTool)> {
+    let mut tools = Vec::new();
+    for (agent, lists) in servers {
+        if only_agent.is_some_and(|name| name != agent) {
+            continue;
+        }
+        let Some(entries) = lists.get(&McpList::Tools) else { continue };
+
+        for entry in entries {
+            if let Ok(tool) = serde_json::from_str(entry) {
+                tools.push((agent.clone(), tool));
+            }
+        }
+    }
+    tools
 }

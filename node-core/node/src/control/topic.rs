@@ -1,4 +1,4 @@
-//! Topics of subscriptions.
+//! Topics to which a client can subscribe, with their names and parameters on the wire.
 
 use covey_types::Name;
 use serde::Deserialize;
@@ -67,27 +67,34 @@ impl Topic {
     /// Parses a topic from its wire name and parameters. Invalid parameters count as an unknown
     /// topic.
     pub(super) fn read(topic: &str, params: Value) -> ApiResult<Self> {
-        let refusal = || ErrorCode::UnknownTopic { topic: topic.to_owned() };
-        if topic == "logs" {
-            let LogsParams { name } = serde_json::from_value(params).map_err(|_| refusal())?;
-            return Ok(Self::Logs { name });
+        Self::parse(topic, params)
+            .ok_or_else(|| ErrorCode::UnknownTopic { topic: topic.to_owned() }.into())
+    }
+
+    fn parse(topic: &str, params: Value) -> Option<Self> {
+        let params = if params.is_null() { serde_json::json!({}) } else { params };
+        let has_no_params = params.as_object().is_some_and(serde_json::Map::is_empty);
+
+        match topic {
+            "logs" => {
+                let LogsParams { name } = serde_json::from_value(params).ok()?;
+                Some(Self::Logs { name })
+            }
+            "names" => {
+                let NamesParams { prefix } = serde_json::from_value(params).ok()?;
+                Some(Self::Names { prefix })
+            }
+            "settings" => {
+                let SettingsParams { after } = serde_json::from_value(params).ok()?;
+                Some(Self::Settings { after })
+            }
+            _ if has_no_params => {
+                [Self::Status, Self::Nodes, Self::Agents, Self::Pairing, Self::Events]
+                    .into_iter()
+                    .find(|candidate| candidate.name() == topic)
+            }
+            _ => None,
         }
-        if topic == "names" {
-            let params = if params.is_null() { serde_json::json!({}) } else { params };
-            let NamesParams { prefix } = serde_json::from_value(params).map_err(|_| refusal())?;
-            return Ok(Self::Names { prefix });
-        }
-        if topic == "settings" {
-            let params = if params.is_null() { serde_json::json!({}) } else { params };
-            let SettingsParams { after } = serde_json::from_value(params).map_err(|_| refusal())?;
-            return Ok(Self::Settings { after });
-        }
-        let has_no_params =
-            params.is_null() || params.as_object().is_some_and(serde_json::Map::is_empty);
-        [Self::Status, Self::Nodes, Self::Agents, Self::Pairing, Self::Events]
-            .into_iter()
-            .find(|candidate| candidate.name() == topic && has_no_params)
-            .ok_or_else(|| refusal().into())
     }
 }
 

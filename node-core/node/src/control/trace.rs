@@ -1,4 +1,8 @@
 //! Commands to read traces.
+//!
+//! A trace follows one request through services, agents and tasks, and a span is one of its steps.
+//! The spans of a trace are spread over the nodes, so each command asks all members that are up
+//! and merges their responses.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -43,6 +47,8 @@ const MAX_LISTED: usize = 100;
 
 pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceList> {
     let (parts, silent) = collect(control, &TracesQuery).await?;
+
+    // A trace that crossed several nodes has a partial summary on each of them.
     let mut summaries: BTreeMap<TraceId, TraceSummary> = BTreeMap::new();
     for part in parts {
         let summary = match summaries.remove(&part.trace) {
@@ -51,9 +57,11 @@ pub(super) async fn list(control: &Control, _: ListTraces) -> ApiResult<TraceLis
         };
         summaries.insert(summary.trace, summary);
     }
+
     let mut traces: Vec<TraceSummary> = summaries.into_values().collect();
     traces.sort_by_key(|trace| Reverse(trace.start_us));
     traces.truncate(MAX_LISTED);
+
     Ok(TraceList { traces, silent })
 }
 
@@ -63,7 +71,7 @@ pub(super) async fn get(control: &Control, request: GetTrace) -> ApiResult<Trace
     Ok(TraceView { spans: causal(spans, |span| (span.id, span.parent)), silent })
 }
 
-/// Queries all members that are up. Returns their traces or spans, and the nodes without a response.
+/// Queries all members that are up. Returns their traces or spans, and the silent nodes.
 async fn collect<T>(
     control: &Control,
     query: &impl PeerQuery<Response = TraceResponse<T>>,
@@ -76,5 +84,6 @@ async fn collect<T>(
             None => silent.push(node),
         }
     }
+
     Ok((items, silent))
 }

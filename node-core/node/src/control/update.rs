@@ -1,4 +1,8 @@
 //! Commands about the versions of an agent: history, update and rollback.
+//!
+//! Each update gives the agent's specification a new, numbered version. A rollback does not remove
+//! versions: it is an update to the specification of an earlier version. Both commands return the
+//! fields that they have changed.
 
 use std::sync::Arc;
 
@@ -59,6 +63,7 @@ pub(super) async fn history(
 ) -> ApiResult<Vec<SpecVersionView>> {
     let name = request.name.clone();
     let versions = control.node.read(move |node| node.spec_versions(&name)).await?;
+
     if versions.is_empty() {
         return Err(ErrorCode::UnknownAgent { name: request.name }.into());
     }
@@ -69,9 +74,11 @@ pub(super) async fn update(control: &Control, request: UpdateAgent) -> ApiResult
     let UpdateAgent { spec } = request;
     let name = spec.name.clone();
     let before = spec_in_effect(control, &name).await?;
+
     check_mounts(control, &spec).await?;
     control.node.parts.content.sync_program(&spec).await?;
     control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
+
     let after = spec_in_effect(control, &name).await?;
     Ok(difference::between(&before, &after))
 }
@@ -89,79 +96,87 @@ pub(super) async fn roll_back(
     request: RollBackAgent,
 ) -> ApiResult<Vec<FieldChange>> {
     let RollBackAgent { name, version, with_data } = request;
+    let with_data = with_data.unwrap_or(false);
     let number = match version {
         Some(number) => number,
-        None => previous_version(control, &name, with_data == Some(true)).await?,
+        None => previous_version(control, &name, with_data).await?,
     };
+
     let agent = name.clone();
-    let spec = control.node.read(move |node| node.spec_version(&agent, number).cloned()).await?;
-    let spec = spec.ok_or_else(|| ErrorCode::bad_value("version", number.to_string()))?;
-    let mut spec = Arc::unwrap_or_clone(spec);
+    let stored_spec = control
+        .node
+        .read(move |node| node.spec_version(&agent, number).cloned())
+        .await?
+        .ok_or_else(|| ErrorCode::bad_value("version", number.to_string()))?;
+    let mut spec = Arc::unwrap_or_clone(stored_spec);
+
     if let Runtime::Project(project) = &mut spec.runtime {
-        // The present choice stays.
+        // The rollback keeps the present choice of how the images are updated.
         project.updates = None;
         spec.runtime.inherit_images(&spec_in_effect(control, &name).await?.runtime);
         fetch_images(control, &spec, number).await?;
     }
+
     let secrets = stack_text::secrets_for_rollback(&control.node, &spec).await?;
-    if with_data != Some(true) && secrets.is_empty() {
+    if !with_data && secrets.is_empty() {
         return update(control, UpdateAgent { spec }).await;
     }
 
-    let changes = difference::between(&*spec_in_effect(control, &name).await?, &spec);
+    let present = spec_in_effect(control, &name).await?;
+    let changes = difference::between(&present, &spec);
     check_mounts(control, &spec).await?;
-    if with_data == Some(true) {
+
+    if with_data {
         replace::roll_back(&control.node, spec, number, secrets).await?;
     } else {
-        let (name, spec) = (spec.name.clone(), Some(Box::new(spec)));
+        let name = spec.name.clone();
+        let spec = Some(Box::new(spec));
         control.execute(Command::UpdateAgentWithSecrets { name, spec, secrets }).await?;
     }
+
     Ok(changes)
 }
 
 /// Returns the number of the version before the latest one.
 ///
-/// A rollback makes the program one of this node's user. That user must therefore name a version of
-/// a third user explicitly. The same goes for a rollback `with_data` after a failed update, which
-/// would only take the latest work from the version in effect.
+/// In two cases, the user has to name the version explicitly, and this function fails:
+///
+/// - The previous version comes from a third user. After the rollback, its program would count as
+///   a program of this node's user.
+/// - The rollback is `with_data`, and the last update has failed. That update is undone already, so
+///   the rollback would only take the latest data away from the version in effect.
 async fn previous_version(control: &Control, name: &Name, with_data: bool) -> ApiResult<u32> {
     let versions = history(control, GetAgentHistory { name: name.clone() }).await?;
-    // A version without changes has only settled a failed update.
-    let mut latest = versions.first();
-    for version in &versions {
-        let repeats = |later: &SpecVersionView| {
-            later.previous == Some(version.number) && later.changes.is_empty()
-        };
-        if latest.is_some_and(repeats) {
-            latest = Some(version);
-        }
-    }
+    let Some((latest, previous)) = SpecVersionView::latest_and_previous(&versions) else {
+        return Err(needs("a rollback", "an earlier version of the agent"));
+    };
 
-    let previous = latest.and_then(|latest| {
-        Some((latest, versions.iter().find(|version| Some(version.number) == latest.previous)?))
-    });
-    let (latest, previous) =
-        previous.ok_or_else(|| needs("a rollback", "an earlier version of the agent"))?;
     if with_data && matches!(latest.state, SpecVersionState::Failed { .. }) {
         let needed = "the number of the version, because the last update has failed and is undone; \
-                      `covey agent history` lists the numbers";
+                      `covey history` lists the numbers";
         return Err(needs("a rollback with data", needed));
     }
-    if ![latest.author, control.node.id()].contains(&previous.author) {
+
+    let is_from_third_node =
+        previous.author != latest.author && previous.author != control.node.id();
+    if is_from_third_node {
         let needed =
             "the number of the version, because the previous one comes from a third computer";
         return Err(needs("this rollback", needed));
     }
+
     Ok(previous.number)
 }
 
-/// Gets the images of the version `number` while the present version still runs, so that a rollback
-/// without them changes nothing.
+/// Fetches the images of the version `number` while the present version still runs, so that a
+/// rollback changes nothing if these images are no longer available.
 async fn fetch_images(control: &Control, spec: &AgentSpec, number: u32) -> ApiResult<()> {
     let present = spec_in_effect(control, &spec.name).await?;
-    let differs = present.runtime.images() != spec.runtime.images();
-    let runs = control.node.read(move |node| node.running_instance(&present).is_some()).await?;
-    if differs && runs {
+    let images_differ = present.runtime.images() != spec.runtime.images();
+    let is_running =
+        control.node.read(move |node| node.running_instance(&present).is_some()).await?;
+
+    if images_differ && is_running {
         ask_about_images(control, &spec.name, ImageAction::Fetch(number)).await?;
     }
     Ok(())
@@ -184,6 +199,7 @@ pub(super) async fn spec_in_effect(control: &Control, name: &Name) -> ApiResult<
     spec.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() }.into())
 }
 
+/// Returns the error for an `action` that lacks something that it `needs`.
 pub(super) fn needs(action: &'static str, needs: &'static str) -> ApiError {
     SpecError::Needs { field: action, needs }.into()
 }

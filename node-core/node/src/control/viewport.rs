@@ -1,4 +1,8 @@
 //! Defers numeric changes of rows that a subscriber does not see.
+//!
+//! Numbers such as the load of an agent change all the time, but only some rows of a long table are
+//! on the screen. The subscriber reports these rows through its `Viewport`, and the feed of the
+//! table passes all changes through `DeferredChanges`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -69,6 +73,7 @@ impl DeferredChanges {
         if self.fields.is_empty() {
             return std::future::pending().await;
         }
+
         tokio::select! {
             _ = self.rows.changed() => {}
             () = tokio::time::sleep_until(self.last_turn_at + Self::MAX_TURN_INTERVAL) => {}
@@ -79,45 +84,65 @@ impl DeferredChanges {
     /// that are due.
     pub(super) fn filter(&mut self, changes: RowChanges) -> RowChanges {
         let RowChanges { mut rows, numbers, removed, is_snapshot } = changes;
+
+        // Deferred fields are obsolete once their row is replaced or removed.
         if is_snapshot {
             self.fields.clear();
         }
         for id in &removed {
             self.fields.remove(id);
         }
+
         // A row that is sent anyway takes its deferred fields along.
         for row in &mut rows {
-            if let Some(mut fields) = id_of(row).and_then(|id| self.fields.remove(id)) {
-                fields.extend(row.as_object_mut().map(mem::take).unwrap_or_default());
+            if let Some(id) = id_of(row)
+                && let Some(mut fields) = self.fields.remove(id)
+            {
+                if let Some(newer_fields) = row.as_object_mut() {
+                    fields.extend(mem::take(newer_fields));
+                }
                 *row = Value::Object(fields);
             }
         }
+
+        // All numeric changes are deferred at first. Those of visible rows are due at once.
         for row in numbers {
             let Some(id) = id_of(&row).map(str::to_owned) else { continue };
             let Value::Object(fields) = row else { continue };
             self.fields.entry(id).or_default().extend(fields);
         }
+
+        rows.extend(self.take_due());
+        RowChanges { rows, numbers: Vec::new(), removed, is_snapshot }
+    }
+
+    /// Removes and returns the deferred changes of the visible rows, and of the group whose turn
+    /// it is.
+    fn take_due(&mut self) -> Vec<Value> {
         let due_group = self.start_turn();
         let visible = self.rows.borrow_and_update();
-        let is_due = |id: &str| {
-            visible.as_ref().is_none_or(|visible| visible.contains(id))
-                || due_group == Some(group_of(id))
-        };
-        let (due_fields, deferred_fields) =
-            mem::take(&mut self.fields).into_iter().partition(|(id, _)| is_due(id));
-        self.fields = deferred_fields;
-        rows.extend(BTreeMap::into_values(due_fields).map(Value::Object));
-        RowChanges { rows, numbers: Vec::new(), removed, is_snapshot }
+
+        let mut due_rows = Vec::new();
+        for (id, fields) in mem::take(&mut self.fields) {
+            let is_visible = visible.as_ref().is_none_or(|visible| visible.contains(&id));
+            if is_visible || due_group == Some(group_of(&id)) {
+                due_rows.push(Value::Object(fields));
+            } else {
+                self.fields.insert(id, fields);
+            }
+        }
+        due_rows
     }
 
     /// Starts a turn if one is due, and returns its group.
     fn start_turn(&mut self) -> Option<u64> {
-        let is_due = self.last_turn_at.elapsed() >= Self::MIN_TURN_INTERVAL;
-        if is_due {
-            self.last_turn_at = Instant::now();
-            self.turn += 1;
+        if self.last_turn_at.elapsed() < Self::MIN_TURN_INTERVAL {
+            return None;
         }
-        is_due.then_some(self.turn % Self::GROUPS)
+
+        self.last_turn_at = Instant::now();
+        self.turn += 1;
+        Some(self.turn % Self::GROUPS)
     }
 }
 
@@ -127,6 +152,13 @@ fn id_of(row: &Value) -> Option<&str> {
 
 /// Assigns a row to a group, evenly for similar ids (FNV-1a: RFC 9923).
 fn group_of(id: &str) -> u64 {
-    let mix = |hash: u32, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    u64::from(id.bytes().fold(0x811c_9dc5, mix) >> 16) % DeferredChanges::GROUPS
+    const FNV_OFFSET_BASIS: u32 = 0x811c_9dc5;
+    const FNV_PRIME: u32 = 0x0100_0193;
+
+    let mut hash = FNV_OFFSET_BASIS;
+    for byte in id.bytes() {
+        hash = (hash ^ u32::from(byte)).wrapping_mul(FNV_PRIME);
+    }
+
+    u64::from(hash >> 16) % DeferredChanges::GROUPS
 }

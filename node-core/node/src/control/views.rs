@@ -1,4 +1,4 @@
-//! Commands that read the current view.
+//! Commands that read the node's current view of the cluster once, without a subscription.
 
 use covey_node_logic::{
     node::{AgentView, NodeView, StatusView},
@@ -21,9 +21,12 @@ pub(super) async fn nodes(control: &Control, _: ListNodes) -> ApiResult<Vec<Node
 
 pub(super) async fn agents(caller: &Caller, _: ListAgents) -> ApiResult<Vec<AgentView>> {
     let mut agents = caller.view_now().await?.agents.clone();
-    if caller.name().is_some() {
+
+    let is_program = caller.name().is_some();
+    if is_program {
         agents.iter_mut().for_each(remove_private);
     }
+
     Ok(agents)
 }
 
@@ -44,6 +47,7 @@ fn remove_private(agent: &mut AgentView) {
         }
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {}
     }
+
     agent.data = None;
     if let Some(exit) = &mut agent.last_exit {
         exit.tail.clear();

@@ -1,4 +1,8 @@
 //! Commands about workflows, whose steps depend on each other.
+//!
+//! A person writes a workflow as YAML or JSON, and each step runs a command or a task for an agent.
+//! This module translates the steps into a `WorkflowPlan`, in which every step is a task, and
+//! proposes the plan. `covey_cluster_logic::workflows` then runs the steps in order.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,7 +27,7 @@ use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
 use super::{
-    ApiResult, Control, ErrorCode, ListWorkflows,
+    ApiError, ApiResult, Control, ErrorCode, ListWorkflows,
     caller::Caller,
     dispatch::{key, wait_time},
     task::NewTaskRequest,
@@ -35,7 +39,7 @@ use crate::operations::backup::paths::local_folder;
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct StartWorkflow {
-    /// Name of the workflow. Only one of a name runs at a time, and replaces an ended one.
+    /// Name of the workflow. It replaces an ended workflow of that name, but not a running one.
     pub name: Name,
     /// Steps by name: at most 200, and 64 KiB in total.
     #[ts(as = "BTreeMap<String, WorkflowStep>")]
@@ -64,7 +68,7 @@ pub struct WorkflowStarted {
 #[ts(optional_fields)]
 pub struct WorkflowStep {
     /// Command on the least busy computer: a line for `sh`, or a program and its arguments, or a
-    /// specification whose `command` is one of both.
+    /// specification whose `command` has one of these two forms.
     #[ts(optional, type = "string | Array<string> | Partial<JobSpec>")]
     pub run: Option<Value>,
     /// Task for an agent, without key and payment.
@@ -92,7 +96,7 @@ pub struct WorkflowStep {
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct StepWork {
-    /// Command, as of a step.
+    /// Command, in the same forms as the `run` of a step.
     #[ts(optional, type = "string | Array<string> | Partial<JobSpec>")]
     pub run: Option<Value>,
     /// Task for an agent.
@@ -126,11 +130,12 @@ impl StartWorkflow {
     ///
     /// # Errors
     ///
-    /// The reason why the file is unreadable, or no workflow.
+    /// Returns the reason if the file cannot be read or does not describe a workflow.
     pub fn read(file: &Path) -> Result<Self, String> {
         if fs::metadata(file).is_ok_and(|metadata| metadata.len() > MAX_FILE_LEN) {
             return Err("the file is too large for a workflow".to_owned());
         }
+
         let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
         let value = Yaml::read(&text, |text| Ok(text.to_owned()))?;
         serde_json::from_value(value.to_json()).map_err(|error| error.to_string())
@@ -142,16 +147,18 @@ pub(super) async fn start_file(
     request: StartWorkflowFile,
 ) -> ApiResult<WorkflowStarted> {
     let file = local_folder(&request.path)?;
+
     let reading = spawn_blocking(move || {
         // A device or a pipe might never end.
-        if file.is_file() {
-            StartWorkflow::read(&file)
-        } else {
-            Err("there is no such file".to_owned())
+        if !file.is_file() {
+            return Err("there is no such file".to_owned());
         }
+        StartWorkflow::read(&file)
     });
-    let invalid = |error| ErrorCode::BadArguments { reason: format!("{}: {error}", request.path) };
-    let workflow = reading.await.map_err(|_ended| ErrorCode::Stopping)?.map_err(invalid)?;
+    let workflow = reading.await.map_err(|_| ErrorCode::Stopping)?.map_err(|error| {
+        ErrorCode::BadArguments { reason: format!("{}: {error}", request.path) }
+    })?;
+
     let name = workflow.name.clone();
     start(&control.caller, workflow).await?;
     Ok(WorkflowStarted { name })
@@ -162,13 +169,16 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
     let key = key(raw_key)?;
     caller.check_submitter().await?;
     let level = caller.task_client.job_level(caller.job().map(|job| job.id))?;
+
     let names: BTreeSet<String> = steps.keys().cloned().collect();
-    let to_plan = |(step, value): (String, Value)| match step_plan(caller, level, &names, value) {
-        Ok(plan) => Ok((step, plan)),
-        Err(reason) => Err(WorkflowError::Invalid { place: format!("step {step}"), reason }),
-    };
-    let steps = steps.into_iter().map(to_plan).collect::<Result<_, WorkflowError>>()?;
-    let start = WorkflowCommand::Start { name, plan: Box::new(WorkflowPlan { steps }) };
+    let mut plans = BTreeMap::new();
+    for (step, value) in steps {
+        let plan = step_plan(caller, level, &names, value)
+            .map_err(|reason| WorkflowError::Invalid { place: format!("step {step}"), reason })?;
+        plans.insert(step, plan);
+    }
+
+    let start = WorkflowCommand::Start { name, plan: Box::new(WorkflowPlan { steps: plans }) };
     match caller.task_client.change_workflow(start, key).await {
         // The caller's role was checked already, and suffices for a workflow without commands. The
         // leader therefore refused the commands, which need an operator.
@@ -182,6 +192,7 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
 pub(super) async fn get(caller: &Caller, request: GetWorkflow) -> ApiResult<WorkflowView> {
     let GetWorkflow { name, wait_ms } = request;
     let wait = wait_time("wait_ms", wait_ms.unwrap_or_default(), MAX_WAIT)?;
+
     let view = caller.task_client.workflow(&name, wait).await?;
     view.ok_or_else(|| WorkflowError::Unknown { name }.into())
 }
@@ -195,7 +206,8 @@ pub(super) async fn cancel(control: &Control, request: CancelWorkflow) -> ApiRes
     Ok(control.caller.task_client.cancel_workflow(request.name).await?)
 }
 
-/// Returns the plan of a step; the error is the reason why the step is invalid.
+/// Returns the plan of a step, or the reason why the step is invalid. `names` holds the names of
+/// all steps of the workflow.
 fn step_plan(
     caller: &Caller,
     level: usize,
@@ -204,20 +216,23 @@ fn step_plan(
 ) -> Result<StepPlan, String> {
     let step: WorkflowStep = serde_json::from_value(step).map_err(|error| error.to_string())?;
     let WorkflowStep { run, task, needs, condition, each, retries, undo } = step;
-    let has_value = |name: &str| names.contains(name) || name == ITEM && each.is_some();
-    let new_task = |work| new_task(caller, level, &has_value, work);
-    let parse = |text: String| text.parse::<StepCondition>().map_err(|error| error.to_string());
-    Ok(StepPlan {
-        task: new_task(StepWork { run, task })?,
-        undo: undo.map(new_task).transpose()?,
-        needs,
-        condition: condition.map(parse).transpose()?,
-        each: each.map(|each| each.to_string()),
-        retries,
-    })
+
+    // Texts may refer to the values of any step, and to the current element of `each`.
+    let has_value = |name: &str| names.contains(name) || (name == ITEM && each.is_some());
+    let task = new_task(caller, level, &has_value, StepWork { run, task })?;
+    let undo = match undo {
+        Some(work) => Some(new_task(caller, level, &has_value, work)?),
+        None => None,
+    };
+    let condition = match condition {
+        Some(text) => Some(text.parse::<StepCondition>().map_err(|error| error.to_string())?),
+        None => None,
+    };
+
+    Ok(StepPlan { task, undo, needs, condition, each: each.map(|each| each.to_string()), retries })
 }
 
-/// Returns the task for a step. `level` is the job level at which a command runs.
+/// Returns the task for a step. `level` is the depth at which a command is nested in other jobs.
 fn new_task(
     caller: &Caller,
     level: usize,
@@ -231,33 +246,38 @@ fn new_task(
             Err("workflows of agents have tasks, and no commands".to_owned())
         }
         (Some(run), None) => {
-            let spec = caller.restrict_job(job_spec(run, has_value)?);
-            let spec = spec.map_err(|error| error.why.trim_end_matches('.').to_owned())?;
+            let requested = job_spec(run, has_value)?;
+            let spec = caller.restrict_job(requested).map_err(|error| reason_of(&error))?;
+
             let task =
-                NewTask::job_of_class(&spec, caller.messages().node(), JobClass::Level(level));
-            let task = task.map_err(|error| error.to_string())?;
+                NewTask::job_of_class(&spec, caller.messages().node(), JobClass::Level(level))
+                    .map_err(|error| error.to_string())?;
             Ok(NewTask { attempts: NewTask::ATTEMPTS, ..task })
         }
-        (None, Some(task)) => {
-            let task = task.into_task(None, caller);
-            task.map_err(|error| error.why.trim_end_matches('.').to_owned())
-        }
+        (None, Some(task)) => task.into_task(None, caller).map_err(|error| reason_of(&error)),
         (Some(_), Some(_)) | (None, None) => Err("expected `run` or `task`".to_owned()),
     }
+}
+
+/// Returns the reason of `error` without its full stop, so that it fits into another sentence.
+fn reason_of(error: &ApiError) -> String {
+    error.why.trim_end_matches('.').to_owned()
 }
 
 /// Returns the job specification of a command. In a shell line, references to the values of other
 /// steps are replaced by environment variables.
 fn job_spec(run: Value, has_value: &impl Fn(&str) -> bool) -> Result<JobSpec, String> {
-    let mut fields = if let Value::Object(fields) = run {
-        fields
-    } else {
-        Map::from_iter([("command".to_owned(), run)])
+    // Expand the short forms of `run` to a specification whose command is a list of words.
+    let mut fields = match run {
+        Value::Object(fields) => fields,
+        command => Map::from_iter([("command".to_owned(), command)]),
     };
     if let Some(Value::String(line)) = fields.get("command") {
         let command = json!(["sh", "-c", line]);
         fields.insert("command".to_owned(), command);
     }
+
+    // Values reach a shell through variables, so that the shell does not execute them.
     if let Some(line) = fields.get_mut("command").and_then(line_for_shell) {
         let (new_line, variables) = shell_line(line, has_value);
         *line = new_line;
@@ -265,27 +285,39 @@ fn job_spec(run: Value, has_value: &impl Fn(&str) -> bool) -> Result<JobSpec, St
             env.extend(variables.into_iter().map(|(name, value)| (name, value.into())));
         }
     }
+
     let mut spec = Value::Object(fields);
     stringify_scalars(&mut spec);
     let spec: JobSpec = serde_json::from_value(spec).map_err(|error| error.to_string())?;
     if spec.command.first().is_none_or(String::is_empty) {
         return Err("`run` has no program".to_owned());
     }
+
     Ok(spec)
 }
 
 /// Returns the line that a command gives a shell to execute, as in `bash -ec LINE`.
 fn line_for_shell(command: &mut Value) -> Option<&mut String> {
     const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
+
     let words = command.as_array_mut()?;
     let program = words.first()?.as_str()?;
-    if !SHELLS.contains(&program.rsplit('/').next()?) {
+    let file_name = program.rsplit('/').next()?;
+    if !SHELLS.contains(&file_name) {
         return None;
     }
-    let is_option =
-        |word: &str| word.starts_with('-') && !word.starts_with("--") && word.contains('c');
-    let option = words.iter().position(|word| word.as_str().is_some_and(is_option))?;
-    if let Value::String(line) = words.get_mut(option + 1)? { Some(line) } else { None }
+
+    let option_index =
+        words.iter().position(|word| word.as_str().is_some_and(has_command_option))?;
+    match words.get_mut(option_index + 1)? {
+        Value::String(line) => Some(line),
+        _ => None,
+    }
+}
+
+/// Returns `true` if `word` is the option `-c`, alone or combined with other short options.
+fn has_command_option(word: &str) -> bool {
+    word.starts_with('-') && !word.starts_with("--") && word.contains('c')
 }
 
 /// Converts numbers and booleans to strings, recursively. A job specification has only strings, but

@@ -1,8 +1,9 @@
 //! Brings the Raft clock of a returning member up to date.
 //!
-//! Members learn that clock only from log entries. One that was off or cut off lacks the time since
-//! the last entry, so it would show too much time left, and act late as a steward. While a deadline
-//! is pending, a node that gains a live peer therefore writes an entry without effect.
+//! The Raft clock is the monotonic time of the leader, and members learn it only from log entries.
+//! A member that was off or cut off misses the time since the last entry, so it would show too much
+//! time left, and would act late on deadlines. While a deadline is pending, a node that gains a
+//! live peer therefore writes an entry without effect.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -25,18 +26,21 @@ pub(crate) fn start(base: &Base) {
     base.supervise("Raft clock sync", |base| follow(base.stewardship(StatePart::Questions)));
 }
 
-/// Runs until the node stops.
+/// Synchronises the clock whenever a peer appears, until the node stops.
 async fn follow(mut stewardship: Stewardship) {
     let mut known_peers = BTreeSet::new();
     let mut is_due = false;
     loop {
         let peers = stewardship.live_peers();
-        is_due |= !peers.is_subset(&known_peers);
+        if !peers.is_subset(&known_peers) {
+            is_due = true;
+        }
         known_peers = peers;
 
-        if is_due {
-            is_due = !synchronize(&stewardship).await;
+        if is_due && synchronize(&stewardship).await {
+            is_due = false;
         }
+
         tokio::select! {
             is_running = stewardship.changed() => if !is_running { return },
             () = sleep(RETRY_INTERVAL), if is_due => {}
@@ -59,6 +63,7 @@ async fn synchronize(stewardship: &Stewardship) -> bool {
     matches!(outcome, Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden))
 }
 
+/// Returns `true` if anything in `state` waits for a time on the Raft clock.
 fn has_deadline(state: &ClusterState) -> bool {
     state.economics().due(0).next.is_some()
         || state.questions().iter_open().next().is_some()

@@ -1,6 +1,8 @@
 //! Steward of questions to people: proposes the end of each question after its deadline.
 //!
-//! The replicated state machine is `covey_cluster_logic::questions`.
+//! The replicated state machine, `covey_cluster_logic::questions`, changes only through log
+//! entries, so a question does not expire by itself. This task runs on every node, but acts only on
+//! the *steward*: the one live member that hashing selects for all questions.
 
 use std::time::Duration;
 
@@ -41,25 +43,29 @@ async fn expire_due_questions(stewardship: &Stewardship) -> Duration {
     if !stewardship.is_steward(Questions::STEWARD_KEY) {
         return CHECK_INTERVAL;
     }
+
     let clock = stewardship.clock();
     let deadlines = stewardship.read_local(|state| -> Vec<(u64, u64)> {
-        let open = state.questions().iter_open();
-        open.map(|question| (question.id, question.deadline)).collect()
+        state.questions().iter_open().map(|question| (question.id, question.deadline)).collect()
     });
+
     let mut pause = CHECK_INTERVAL;
     let mut proposals = Vec::new();
     for (question, deadline) in deadlines.unwrap_or_default() {
         if deadline <= clock {
+            // Check again soon, in case the proposal fails.
             pause = pause.min(RETRY_INTERVAL);
             proposals.push(stewardship.propose(QuestionCommand::Expire { question }, None));
         } else {
             pause = pause.min(Duration::from_nanos(deadline - clock));
         }
     }
+
     for result in join_all(proposals).await {
         if let Err(error) = result {
             tracing::debug!(%error, "the end of a question was not accepted");
         }
     }
+
     pause
 }

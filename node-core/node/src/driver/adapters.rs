@@ -1,11 +1,15 @@
 //! Adapters between the networks, the host, consensus, agent messages and rate limits.
+//!
+//! These components do not depend on each other. Each declares a trait for what it needs, and this
+//! module implements that trait with another component. The *fabric* is the network of the
+//! cluster's members, and the *host* runs the agents of this node.
 
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_cluster_logic::{
     call_limits::{Quota, QuotaRequest, QuotaState, TokenGrant},
-    cluster_state::{ApplyError, ApplyResponse, Assertion, ClusterState, Proposal, SigningContext},
+    cluster_state::{ApplyError, ApplyResponse, Assertion, Proposal, SigningContext},
 };
 use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
 use covey_node_logic::Input;
@@ -53,7 +57,8 @@ impl FrameSink for FabricSink {
     }
 
     fn accept(&self, from: NodeId, tunnel: Tunnel) {
-        if self.rpc.role_of(from).is_some() {
+        let is_member = self.rpc.role_of(from).is_some();
+        if is_member {
             self.tasks.spawn(self.tunnels.clone().accept(from, self.rpc.roles(), tunnel));
         }
     }
@@ -110,8 +115,8 @@ impl TokenSource for ConsensusHandle {
     fn quota_state(&self, key: &str, quota: &Quota) -> Option<QuotaState> {
         let group = self.group()?;
         let clock = group.raft_clock();
-        let read_state = |state: &ClusterState| state.quotas().state(key, quota, clock);
-        Some(group.read_local(read_state).0)
+        let (quota_state, _) = group.read_local(|state| state.quotas().state(key, quota, clock));
+        Some(quota_state)
     }
 }
 
@@ -136,10 +141,10 @@ pub(super) fn to_store(
 pub(crate) fn from_store(
     book: &[covey_database::StoredAddresses],
 ) -> Vec<covey_net::PeerAddresses> {
-    let to_addresses = |(node, lobby, fabric): &covey_database::StoredAddresses| {
-        covey_net::PeerAddresses { node: *node, lobby: lobby.clone(), fabric: fabric.clone() }
-    };
-    book.iter().map(to_addresses).collect()
+    book.iter()
+        .cloned()
+        .map(|(node, lobby, fabric)| covey_net::PeerAddresses { node, lobby, fabric })
+        .collect()
 }
 
 impl Agents for HostedAgents {
@@ -149,25 +154,18 @@ impl Agents for HostedAgents {
         message: AgentMessage,
         deadline: Instant,
     ) -> Result<Bytes, RpcFault> {
-        let AgentMessage {
-            method,
-            params,
-            key,
-            answered: expects_response,
-            priority,
-            begun: start_signal,
-            trace,
-        } = message;
+        let AgentMessage { method, params, key, answered, priority, begun, trace } = message;
         let call = covey_runner::LocalCall {
             method,
             params,
             deadline,
-            start_signal,
+            start_signal: begun,
             priority,
             key,
-            expects_response,
+            expects_response: answered,
             trace,
         };
+
         self.host.call(name, epoch, call).await.map_err(|error| match error {
             LocalCallError::Unknown | LocalCallError::StaleEpoch | LocalCallError::Stopping => {
                 RpcFault::NotHere
@@ -185,8 +183,10 @@ impl Agents for HostedAgents {
 
     fn logs(&self, name: &Name, lines: usize, stored_filter: Option<&LogFilter>) -> Vec<LogLine> {
         let logs = self.host.logs();
-        stored_filter
-            .map_or_else(|| logs.recent(name, lines), |filter| logs.find(name, lines, filter))
+        match stored_filter {
+            Some(filter) => logs.find(name, lines, filter),
+            None => logs.recent(name, lines),
+        }
     }
 
     async fn may_read_log(&self, name: &Name, member: NodeId) -> bool {

@@ -17,15 +17,23 @@ pub(super) fn of_this_machine() -> String {
 /// Returns the first label of a host name in lower case, as a word that commands and rules accept.
 fn from_host_name(host_name: &str) -> String {
     let label = host_name.split('.').next().unwrap_or_default().to_lowercase();
-    let words = label.split(|c: char| !c.is_alphanumeric() && c != '_');
-    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    let words: Vec<&str> = label
+        .split(|c: char| !c.is_alphanumeric() && c != '_')
+        .filter(|word| !word.is_empty())
+        .collect();
     let name: String = words.join("-").chars().take(MAX_LEN).collect();
+
+    if is_meaningless(&name) { FALLBACK.to_owned() } else { name }
+}
+
+/// Returns `true` if `name` would not help a person to recognise the machine.
+fn is_meaningless(name: &str) -> bool {
+    let is_placeholder = matches!(name, "localhost" | "none");
+    let has_letters = name.chars().any(char::is_alphabetic);
     let is_container_id =
         name.len() == CONTAINER_ID_LEN && name.chars().all(|c| c.is_ascii_hexdigit());
-    let is_meaningless = matches!(name.as_str(), "localhost" | "none")
-        || !name.chars().any(char::is_alphabetic)
-        || is_container_id;
-    if is_meaningless { FALLBACK.to_owned() } else { name }
+
+    is_placeholder || !has_letters || is_container_id
 }
 
 #[cfg(test)]

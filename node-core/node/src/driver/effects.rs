@@ -1,4 +1,8 @@
 //! Execution of the node's effects.
+//!
+//! The node's state machine does no I/O. It queues *effects*, such as "send this message" or "start
+//! this agent", and the event loop hands each to the component that performs it. Slow work runs in
+//! a task, whose result returns as an input with the *ticket* of its effect.
 
 use std::{io, sync::Arc};
 
@@ -7,7 +11,7 @@ use covey_node_logic::{
     outbox::{ExportedState, StoreRecord},
 };
 use covey_types::{
-    Epoch, Name, Ticket,
+    Epoch, Name, NodeId, Ticket,
     agent::{AgentSpec, AgentState},
 };
 use tokio::time::Instant;
@@ -18,8 +22,9 @@ use crate::former_cluster::{Archive, ArchivedGroup};
 impl Driver {
     /// Executes all pending effects in order, and the replies after the others.
     ///
-    /// A step can queue its reply before the routes that it has changed. The requester would then
-    /// look up a name that it has registered, and not find it.
+    /// The replies come last because a step can queue its reply before the routes that it has
+    /// changed. A requester could otherwise look up a name that it has just registered, and not
+    /// find it.
     pub(super) async fn execute_effects(&mut self) {
         let mut replies = Vec::new();
         while let Some(effect) = self.node.poll_effect() {
@@ -33,11 +38,13 @@ impl Driver {
         for reply in replies {
             self.execute(reply).await;
         }
+
         self.views.names_changed(self.node.registry().changes().head());
     }
 
     async fn execute(&mut self, effect: Effect) {
         match effect {
+            // Networks.
             Effect::Send { to, message } => self.parts.net.send(to, &message),
             Effect::Publish(publication) => self.parts.net.publish(publication),
             Effect::Allow(peers) => {
@@ -57,26 +64,19 @@ impl Driver {
             Effect::LobbyAnswer { ticket, answer } => {
                 self.parts.net.lobby_answer(ticket, answer).await;
             }
+
+            // Storage.
             Effect::Append { ticket, records } => self.append(ticket, records).await,
             Effect::Archive(state) => self.archive(*state).await,
             Effect::LoadEvents { ticket, origin, from, limit } => {
-                let store = self.parts.store.clone();
-                let results = self.results.clone();
-                self.parts.tasks.spawn(async move {
-                    let events = store.load_events(origin, from, limit).await;
-                    let events = events.unwrap_or_else(|error| {
-                        tracing::warn!(%error, "stored events cannot be read");
-                        Vec::new()
-                    });
-                    // A closed queue means that the node has stopped.
-                    drop(results.send(Input::EventsLoaded { ticket, events }).await);
-                });
+                self.load_events(ticket, origin, from, limit);
             }
             Effect::DropEvents(expiry) => self.parts.store.drop_events(expiry).await,
             Effect::OwnEventsLost { last } => {
                 tracing::warn!(last, "the disk went back in time: fetching own events");
             }
-            Effect::StartAgent { spec, epoch, token } => self.start_agent(spec, epoch, token),
+
+            // Leases from the Raft group.
             Effect::ProposeNameLease { ticket, command } => {
                 self.lease_tasks.propose_name_lease(ticket, command, &self.results);
             }
@@ -85,6 +85,9 @@ impl Driver {
                 self.lease_tasks.claim(claim, self.clock, &self.results);
             }
             Effect::Release { claim, .. } => self.lease_tasks.release(claim),
+
+            // Agents and their data.
+            Effect::StartAgent { spec, epoch, token } => self.start_agent(spec, epoch, token),
             Effect::RestoreAgent { name, epoch, state } => self.restore_agent(name, epoch, state),
             Effect::SuspendAgent { name, epoch } => {
                 tracing::debug!(agent = %name, epoch = epoch.0, "suspending an agent");
@@ -100,7 +103,9 @@ impl Driver {
             }
             Effect::ResumeAgent { name, epoch } => self.parts.host.resume_agent(&name, epoch),
             Effect::Data { name, operation } => {
+                // The set keeps finished tasks until they are joined.
                 while self.data_tasks.try_join_next().is_some() {}
+
                 let host = self.parts.host.clone();
                 self.data_tasks.spawn(async move { host.operate_on_data(name, operation).await });
             }
@@ -111,6 +116,8 @@ impl Driver {
                 tracing::debug!(agent = %name, epoch = epoch.0, "stopping an agent");
                 self.parts.host.stop_agent(&name, epoch, grace);
             }
+
+            // Routes and ports by which agents are reached.
             Effect::Route { name, route } => {
                 self.views.changed(ViewChange::State);
                 self.parts.rpc.set_route(&name, route);
@@ -124,22 +131,46 @@ impl Driver {
             Effect::Serve(entrance) => self.lan_services.set(*entrance).await,
             Effect::ProbeUplink => self.uplink_probes.start(&self.parts.listen, &self.results),
             Effect::AdmitNetworks(networks) => self.lan_services.admit(networks),
+
             Effect::Reply { ticket, result } => self.reply(ticket, result),
         }
+    }
+
+    /// Reads stored events in the background, and reports them to the node. After a failed read,
+    /// the node gets an empty list.
+    fn load_events(&self, ticket: Ticket, origin: NodeId, from: u64, limit: u32) {
+        let store = self.parts.store.clone();
+        let results = self.results.clone();
+
+        self.parts.tasks.spawn(async move {
+            let events = store.load_events(origin, from, limit).await.unwrap_or_else(|error| {
+                tracing::warn!(%error, "stored events cannot be read");
+                Vec::new()
+            });
+
+            // A closed queue means that the node has stopped.
+            let _ = results.send(Input::EventsLoaded { ticket, events }).await;
+        });
     }
 
     /// Archives the state that the node leaves behind in its former cluster, unless empty. The Raft
     /// store of that cluster stays on disk, so a failed write does not stop the node.
     async fn archive(&self, state: ExportedState) {
-        let group = self.parts.consensus.group();
-        let group = group.filter(|group| group.cluster() == state.cluster);
-        let group = group.map(|group| group.read_local(|state| ArchivedGroup::from(state)).0);
+        let group = match self.parts.consensus.group() {
+            Some(group) if group.cluster() == state.cluster => {
+                let (archived, _) = group.read_local(|replicated| ArchivedGroup::from(replicated));
+                Some(archived)
+            }
+            _ => None,
+        };
         if state.is_empty() && group.as_ref().is_none_or(ArchivedGroup::is_empty) {
             return;
         }
+
         let archive = Archive { left: self.clock.now().wall, state, group };
         let archives = self.parts.archives.clone();
         let result = tokio::task::spawn_blocking(move || archives.write(&archive)).await;
+
         match result.map_err(io::Error::other).flatten() {
             Ok(path) => {
                 tracing::info!(path = %path.display(), "archived the state of the former cluster");
@@ -148,6 +179,7 @@ impl Driver {
         }
     }
 
+    /// Starts an instance. `token` is the fencing token of an agent that runs under a lease.
     fn start_agent(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: Option<u64>) {
         tracing::debug!(agent = %spec.name, epoch = epoch.0, ?token, "starting an agent");
         match token {
@@ -156,12 +188,13 @@ impl Driver {
         }
     }
 
-    /// Passes the state to an instance, which then accepts calls. In a hand-off, the stored responses
-    /// of the agent are therefore fetched first.
+    /// Passes the state to an instance, which then accepts calls. If the agent is moving here, its
+    /// stored responses are fetched first, so that it does not handle a repeated call twice.
     fn restore_agent(&self, name: Name, epoch: Epoch, state: Option<AgentState>) {
         let Some(source) = self.node.hand_off_source(&name, epoch) else {
             return self.parts.host.restore_agent(&name, epoch, state);
         };
+
         let rpc = self.parts.rpc.clone();
         let host = self.parts.host.clone();
         self.parts.tasks.spawn(async move {
@@ -170,20 +203,26 @@ impl Driver {
         });
     }
 
+    /// Queues `records` for the database, and adds the events among them to the views.
     async fn append(&mut self, ticket: Ticket, records: Vec<StoreRecord>) {
         self.views.changed(ViewChange::State);
+
         for record in &records {
             if let StoreRecord::Event(event) = record {
                 self.views.add_event(event);
             }
         }
+
         self.parts.store.append(ticket, records).await;
     }
 
     /// Routes the result of a command to its origin: the graceful leave, the settings file, or a
     /// requester.
     fn reply(&mut self, ticket: Ticket, result: Result<CommandOutcome, CommandError>) {
-        if let Some(leaving) = self.leaving.as_mut().filter(|leaving| leaving.ticket == ticket) {
+        if let Some(leaving) = &mut self.leaving
+            && leaving.ticket == ticket
+        {
+            // The leave is complete, so only the last messages have to go out.
             leaving.until = leaving.until.min(Instant::now() + Self::SHUTDOWN_GRACE);
         } else if self.profile_commands.remove(&ticket) {
             if let Err(error) = result {
@@ -192,7 +231,7 @@ impl Driver {
         } else if let Some(reply) = self.replies.remove(&ticket) {
             self.views.refresh(&self.node);
             // The requester may have given up.
-            drop(reply.send(result));
+            let _ = reply.send(result);
         }
     }
 }

@@ -1,4 +1,9 @@
-//! The event loop.
+//! The event loop, which owns the node's state machine.
+//!
+//! Each turn of the loop waits for an input or a timer, passes the queued inputs to the node, and
+//! executes the effects after each of them. It then does the periodic work: sampling the machine,
+//! checking the callers that wait for a route, and refreshing the views. A *ticket* is the number
+//! by which the reply to a command finds its requester.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -53,6 +58,7 @@ pub(crate) struct Driver {
     problems: ShellProblems,
     /// Queue for results of short tasks.
     pub(super) results: mpsc::Sender<Input>,
+    /// Requesters that wait for the result of a command.
     pub(super) replies: HashMap<Ticket, oneshot::Sender<Result<CommandOutcome, CommandError>>>,
     /// Number of the last issued ticket.
     pub(super) last_ticket: u64,
@@ -60,19 +66,22 @@ pub(crate) struct Driver {
     pub(super) profile_commands: BTreeSet<Ticket>,
     pub(super) route_requests: RouteRequests,
     pub(super) lease_tasks: LeaseTasks,
+    /// Members to which this node has a connection.
     pub(super) connected: BTreeSet<NodeId>,
-    /// Nodes admitted to the fabric.
+    /// Nodes admitted to the fabric, the network of the members.
     pub(super) allowed: BTreeSet<NodeId>,
     /// Last saved address book.
     saved_addresses: Vec<PeerAddresses>,
     /// Time at which the address book was last compared with `saved_addresses`.
     addresses_checked_at: Instant,
-    /// Addresses at which the lobby listens.
+    /// Addresses at which the lobby, the network for joining nodes, listens.
     pub(super) lobby: watch::Sender<Vec<String>>,
     pub(super) leaving: Option<LeaveProgress>,
+    /// Ports at which programs on this machine reach agents.
     pub(super) listeners: TcpListeners,
     /// Operations of the host on the data of agents; they end with the event loop.
     pub(super) data_tasks: tokio::task::JoinSet<()>,
+    /// Ports at which containers reach agents.
     pub(super) container_listeners: TcpListeners,
     pub(super) lan_services: LanServices,
     pub(super) uplink_probes: UplinkProbes,
@@ -82,6 +91,7 @@ pub(crate) struct Driver {
 #[derive(Debug)]
 pub(super) struct LeaveProgress {
     pub(super) reason: String,
+    /// Ticket of the command that started the leave.
     pub(super) ticket: Ticket,
     /// Deadline, after which the event loop ends regardless of pending work.
     pub(super) until: Instant,
@@ -103,6 +113,7 @@ impl Driver {
             NameLeaseFollower { me: base.id, lease_tasks, tasks: base.tasks }
                 .follow(base.consensus, base.inputs)
         });
+
         let gateway = parts.gateway.clone();
         let driver = Self {
             node,
@@ -128,6 +139,7 @@ impl Driver {
             data_tasks: tokio::task::JoinSet::new(),
             uplink_probes: UplinkProbes::default(),
         };
+
         driver.set_roles();
         driver
     }
@@ -159,6 +171,7 @@ impl Driver {
     ) -> StopCause {
         let mut sample_at = Instant::now();
         let mut route_check_at = Instant::now();
+
         self.execute_effects().await;
         self.report_networks().await;
         for command in commands {
@@ -167,20 +180,14 @@ impl Driver {
             self.profile_commands.insert(ticket);
             self.handle(Input::Command { ticket, actor, command }).await;
         }
+
         loop {
             let deadline = self.next_deadline(sample_at, route_check_at);
-            let mut batch = vec![inputs.next(deadline).await];
-            let mut rounds = 0;
-            while !batch.is_empty() {
-                for input in batch {
-                    if let Some(cause) = self.on_input(input).await {
-                        return cause;
-                    }
-                }
-                self.on_timeout().await;
-                rounds += 1;
-                batch = if rounds < Self::MAX_ROUNDS { inputs.poll_queues() } else { Vec::new() };
+            let first = inputs.next(deadline).await;
+            if let Some(cause) = self.handle_burst(first, &mut inputs).await {
+                return cause;
             }
+
             let now = Instant::now();
             if sample_at <= now {
                 if let Some(panic) = self.parts.fatal_panic() {
@@ -189,49 +196,93 @@ impl Driver {
                 self.sample().await;
                 sample_at = now + Self::SAMPLE_INTERVAL;
             }
+
             if route_check_at <= now && !self.route_requests.is_empty() {
                 self.fail_unroutable_requests();
                 route_check_at = now + Self::ROUTE_CHECK_INTERVAL;
             }
+
             if self.views.due().is_some_and(|at| at <= now) {
                 self.views.current_views(&self.node);
             }
+
             if let Some(leave) = self.leaving.take_if(|leaving| leaving.until <= now) {
                 return StopCause::Asked { reason: leave.reason };
             }
         }
     }
 
+    /// Handles `first` and the inputs that are queued behind it, for at most `MAX_ROUNDS` rounds.
+    /// Returns the cause if the node has to stop.
+    async fn handle_burst(
+        &mut self,
+        first: DriverInput,
+        inputs: &mut DriverInputs,
+    ) -> Option<StopCause> {
+        let mut batch = vec![first];
+        let mut rounds = 0;
+
+        while !batch.is_empty() {
+            for input in batch {
+                if let Some(cause) = self.on_input(input).await {
+                    return Some(cause);
+                }
+            }
+            self.on_timeout().await;
+
+            rounds += 1;
+            if rounds >= Self::MAX_ROUNDS {
+                break;
+            }
+            batch = inputs.poll_queues();
+        }
+
+        None
+    }
+
     /// Returns the time of the next timer.
     fn next_deadline(&self, sample_at: Instant, route_check_at: Instant) -> Instant {
-        [
-            self.node.poll_timeout().map(|at| self.clock.deadline(at)),
-            self.views.due(),
-            self.leaving.as_ref().map(|leaving| leaving.until),
-            (!self.route_requests.is_empty()).then_some(route_check_at),
-        ]
-        .into_iter()
-        .flatten()
-        .fold(sample_at + TIMER_SLACK, Instant::min)
+        // Sampling may be a little late, so that it can share the wake-up of another timer.
+        let mut deadline = sample_at + TIMER_SLACK;
+
+        if let Some(at) = self.node.poll_timeout() {
+            deadline = deadline.min(self.clock.deadline(at));
+        }
+        if let Some(at) = self.views.due() {
+            deadline = deadline.min(at);
+        }
+        if let Some(leaving) = &self.leaving {
+            deadline = deadline.min(leaving.until);
+        }
+        if !self.route_requests.is_empty() {
+            deadline = deadline.min(route_check_at);
+        }
+
+        deadline
     }
 
     /// Handles the node's timeout if due.
     async fn on_timeout(&mut self) {
         let now = self.clock.now();
-        if self.node.poll_timeout().is_some_and(|at| at <= now.at) {
-            self.views.changed(ViewChange::Metrics);
-            self.renew_entropy();
-            self.node.handle_timeout(now);
-            self.execute_effects().await;
-            self.update_membership();
-            self.set_roles();
-            timer::share_wakeup();
+        let is_due = self.node.poll_timeout().is_some_and(|at| at <= now.at);
+        if !is_due {
+            return;
         }
+
+        self.views.changed(ViewChange::Metrics);
+        self.renew_entropy();
+        self.node.handle_timeout(now);
+        self.execute_effects().await;
+
+        self.update_membership();
+        self.set_roles();
+        timer::share_wakeup();
     }
 
     /// Passes the current members and their liveness to consensus.
     fn update_membership(&self) {
         let me = self.node.id();
+
         let mut members = BTreeMap::new();
         let mut alive = BTreeSet::new();
         for (node, role, state) in self.node.members() {
@@ -240,22 +291,29 @@ impl Driver {
                 alive.insert(node);
             }
         }
+
+        let progress = if self.node.is_resuming() {
+            PeerProgress::Resuming
+        } else if self.node.is_settled() {
+            PeerProgress::Compared
+        } else {
+            PeerProgress::Starting
+        };
         let mut membership = MembershipSnapshot {
             members,
             alive,
             portable: self.node.portable_members().collect(),
             founder: self.node.is_founder(),
-            progress: match (self.node.is_resuming(), self.node.is_settled()) {
-                (true, _) => PeerProgress::Resuming,
-                (false, false) => PeerProgress::Starting,
-                (false, true) => PeerProgress::Compared,
-            },
+            progress,
             generation: self.node.generation(),
             peer_loss: PeerLoss::Unconfirmed,
         };
+
         // A portable computer that is away never counts its peer as lost, so that it does not run
         // the schedules in place of the computer at home.
-        if let Some(peer) = membership.partner(me).filter(|_| !self.node.is_away()) {
+        if let Some(peer) = membership.partner(me)
+            && !self.node.is_away()
+        {
             membership.peer_loss = match self.node.loss(peer) {
                 Some(Loss::Announced | Loss::Seen { .. }) => PeerLoss::Seen,
                 Some(Loss::Unseen) if self.node.has_stayed_away(peer) => PeerLoss::Lasting,
@@ -263,11 +321,14 @@ impl Driver {
                 Some(Loss::Unseen) | None => PeerLoss::Unconfirmed,
             };
         }
+
         self.parts.consensus.update_membership(self.node.cluster(), membership);
     }
 
+    /// Handles one input from any queue. Returns the cause if the node has to stop.
     async fn on_input(&mut self, arrival: DriverInput) -> Option<StopCause> {
         self.release_expired_names().await;
+
         match arrival {
             // This node is the later of two with the same identity. It stops at once, without a
             // graceful leave, because any message that it sends does harm.
@@ -281,6 +342,7 @@ impl Driver {
                 self.track_connections(&input);
                 self.handle(input).await;
             }
+
             DriverInput::Store(StoreEvent::Appended { ticket }) => {
                 self.handle(Input::Appended { ticket }).await;
             }
@@ -293,6 +355,7 @@ impl Driver {
                 self.handle(Input::EventsDropped { firsts, more }).await;
             }
             DriverInput::Store(StoreEvent::Grown) => self.handle(Input::EventsGrown).await,
+
             DriverInput::Host(event) => {
                 tracing::debug!(?event, "host event");
                 self.handle(adapters::to_input(event)).await;
@@ -301,15 +364,19 @@ impl Driver {
             DriverInput::Route(request) => self.on_route_request(request),
             DriverInput::TaskResult(input) => self.handle(input).await,
             DriverInput::Timer => {}
+
             DriverInput::Ended(InputSource::Handles) => {
                 self.leave("all handles of the node were dropped".to_owned(), Command::Leave).await;
             }
             DriverInput::Ended(part) => return Some(StopCause::Ended { part }),
         }
+
         None
     }
 
+    /// Passes an input to the node, and executes the effects.
     pub(super) async fn handle(&mut self, input: Input) {
+        // Frequent inputs that change little must not make the views refresh at their full rate.
         let change = match &input {
             Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)
@@ -328,6 +395,7 @@ impl Driver {
             | Input::Lease { lease_update: LeaseUpdate::Granted { .. }, .. } => ViewChange::Nothing,
             _ => ViewChange::State,
         };
+
         self.views.changed(change);
         self.renew_entropy();
         self.node.handle(self.clock.now(), input);
@@ -356,19 +424,26 @@ impl Driver {
     /// Tracks the connected members and the addresses of the lobby, and reports the LAN addresses
     /// after the listening interfaces have changed.
     fn track_connections(&mut self, input: &Input) {
-        if let Input::Connected { peer } = input {
-            self.connected.insert(*peer);
-            self.route_requests.on_connected(*peer);
-        } else if let Input::Disconnected { peer } = input {
-            self.connected.remove(peer);
-            self.parts.rpc.disconnected(*peer);
-        } else if let Input::LobbyListening { addresses } = input {
-            drop(self.lobby.send_replace(addresses.clone()));
-        } else if let Input::Listening { .. } = input {
-            self.parts.tasks.spawn(wake_on_lan::report_addresses(self.results.clone()));
+        match input {
+            Input::Connected { peer } => {
+                self.connected.insert(*peer);
+                self.route_requests.on_connected(*peer);
+            }
+            Input::Disconnected { peer } => {
+                self.connected.remove(peer);
+                self.parts.rpc.disconnected(*peer);
+            }
+            Input::LobbyListening { addresses } => {
+                self.lobby.send_replace(addresses.clone());
+            }
+            Input::Listening { .. } => {
+                self.parts.tasks.spawn(wake_on_lan::report_addresses(self.results.clone()));
+            }
+            _ => {}
         }
     }
 
+    /// Handles a request of a handle or a task. Returns the cause if the node has to stop.
     async fn on_request(&mut self, request: DriverRequest) -> Option<StopCause> {
         match request {
             DriverRequest::Command { actor, command, reply } => {
@@ -383,7 +458,11 @@ impl Driver {
                 self.on_timeout().await;
                 (read.0)(&self.node);
             }
-            DriverRequest::View { reply } => drop(reply.send(self.view())),
+            DriverRequest::View { reply } => {
+                // The requester may have given up.
+                let _ = reply.send(self.view());
+            }
+            // This request only wakes the loop, which then finds that the views have a subscriber.
             DriverRequest::Watched => {}
             DriverRequest::Stop { reason } => self.leave(reason, Command::Leave).await,
             DriverRequest::Detach { reason, kind } => {
@@ -393,6 +472,7 @@ impl Driver {
             #[cfg(test)]
             DriverRequest::Break => panic!("an invariant is violated"),
         }
+
         None
     }
 
@@ -405,10 +485,12 @@ impl Driver {
         if self.leaving.is_some() {
             return;
         }
+
         tracing::info!(reason, "node is leaving");
         let ticket = self.next_ticket();
         let until = Instant::now() + Self::LEAVE_TIMEOUT + self.node.longest_stop_grace();
         self.leaving = Some(LeaveProgress { reason, ticket, until });
+
         let actor = self.node.id();
         self.handle(Input::Command { ticket, actor, command }).await;
         self.parts.host.renew_stack_leases(&self.node.stack_leases());
@@ -419,21 +501,27 @@ impl Driver {
         Ticket(self.last_ticket)
     }
 
+    /// Does the work that is due once a second: renews the leases of stacks, and reports the state
+    /// of the machine and of the components to the node.
     async fn sample(&mut self) {
         self.parts.host.renew_stack_leases(&self.node.stack_leases());
         self.set_roles();
+
         let messages_per_s =
             self.views.update_counts(self.parts.host.handled(), self.parts.rpc.counts());
         let loads = self.parts.monitor.traffic().loads(std::time::Instant::now());
         self.views.set_traffic(loads, self.parts.mcp.tool_counts());
+
         self.save_addresses().await;
         self.report_problems().await;
+
         for (name, epoch, health) in self.parts.host.project_health() {
             self.handle(Input::ProjectHealth { name, epoch, health }).await;
         }
         for (name, epoch, services) in self.parts.host.stopped_services() {
             self.handle(Input::StoppedServices { name, epoch, services }).await;
         }
+
         self.report_networks().await;
         if let Some((load, sensors)) = self.parts.monitor.load() {
             self.handle(Input::Sensors(sensors)).await;
@@ -459,6 +547,7 @@ impl Driver {
         let old_disk = self.problems.disk_state();
         let Some(problems) = self.problems.poll(&self.node, &self.parts) else { return };
         self.handle(Input::Problems(problems)).await;
+
         let disk = self.problems.disk_state();
         if disk != old_disk {
             self.handle(Input::Disk(disk)).await;
@@ -471,6 +560,7 @@ impl Driver {
             return;
         }
         self.addresses_checked_at = Instant::now();
+
         let book = self.parts.net.address_book();
         if book != self.saved_addresses {
             self.saved_addresses.clone_from(&book);
@@ -489,6 +579,7 @@ impl Driver {
         node == self.node.id() || self.connected.contains(&node)
     }
 
+    /// Answers a caller that needs the route to an agent, or lets it wait until a route appears.
     fn on_route_request(&mut self, request: RouteRequest) {
         if let Some(route) = self.parts.rpc.routes().get(&request.name)
             && is_useful(route, request.after, self.is_reachable(route.node))
@@ -515,7 +606,8 @@ impl Driver {
     fn unroutable_reason(&self, name: &Name) -> Option<RouteError> {
         match self.node.agent(name) {
             None => Some(RouteError::Unknown),
-            Some(agent) => (!may_run(&agent)).then_some(RouteError::Stopped),
+            Some(agent) if may_run(&agent) => None,
+            Some(_) => Some(RouteError::Stopped),
         }
     }
 }

@@ -1,9 +1,6 @@
 //! Data folder of a starting node, and the reasons why a node does not start.
 
-use std::{
-    io,
-    path::{Path, PathBuf},
-};
+use std::{io, path::PathBuf};
 
 use covey_database::StoreError;
 use covey_net::NetError;
@@ -62,32 +59,33 @@ pub(crate) const IDENTITY: &str = "identity";
 
 /// Creates missing folders, closes the data folder to other users, and locks it.
 pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
-    let folder_error = |path: &Path| {
-        let path = path.to_owned();
-        move |source| StartError::Folder { path, source }
-    };
     let path = &options.data_dir;
+    let folder_error = |source| StartError::Folder { path: path.clone(), source };
 
     // This check comes first, because even taking the lock writes to the folder.
     if let Some(format) = covey_database::outdated_format(&options.path(DATABASE)) {
         return Err(StartError::Outdated { path: path.clone(), format });
     }
 
-    if folder::make_private(path).map_err(folder_error(path))? {
+    let was_open = folder::make_private(path).map_err(folder_error)?;
+    if was_open {
         tracing::info!("access of other users to the data folder is removed");
     }
+
+    // Taking the lock needs some space already.
     if let Err(error) = reserve_file::release_if_needed(path) {
         tracing::warn!(%error, "the disk is full, and no reserved space can be freed");
     }
 
     let lock = Lock::take(path).map_err(|failure| match failure {
         LockFailure::Held(holder) => StartError::Locked { path: path.clone(), holder },
-        LockFailure::Io(source) => folder_error(path)(source),
+        LockFailure::Io(source) => folder_error(source),
     })?;
-    quarantine::archive_lost_identity(options).map_err(folder_error(path))?;
+    quarantine::archive_lost_identity(options).map_err(folder_error)?;
 
     if let Err(error) = reserve_file::refill(path) {
         tracing::warn!(%error, "cannot reserve space for a start on a full disk");
     }
+
     Ok(lock)
 }

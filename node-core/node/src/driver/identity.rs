@@ -1,4 +1,7 @@
 //! Identity file: an Ed25519 key pair, created once and never replaced.
+//!
+//! The public key is the id of the node. A new key would make the node a stranger to its cluster,
+//! so a damaged file is an error that a person has to resolve.
 
 use std::{
     fs::File,
@@ -33,25 +36,30 @@ pub enum IdentityError {
 /// so that damage is detected.
 pub(crate) fn load_or_create(path: &Path) -> Result<SigningKey, IdentityError> {
     let io_error = |source| IdentityError::Io { path: path.to_owned(), source };
-    match File::open(path) {
-        Ok(file) => {
-            restrict_access(&file).map_err(io_error)?;
-            let mut bytes = Vec::with_capacity(64);
-            // Reads one byte more than a key pair has, so that a longer file counts as damaged.
-            file.take(65).read_to_end(&mut bytes).map_err(io_error)?;
-            <[u8; 64]>::try_from(bytes)
-                .ok()
-                .and_then(|pair| SigningKey::from_keypair_bytes(&pair).ok())
-                .ok_or_else(|| IdentityError::Damaged(path.to_owned()))
-        }
+
+    let file = match File::open(path) {
+        Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let key = SigningKey::from_bytes(&entropy::bytes()?);
             volume::replace_private(path, &key.to_keypair_bytes()).map_err(io_error)?;
             tracing::info!("identity made");
-            Ok(key)
+            return Ok(key);
         }
-        Err(error) => Err(io_error(error)),
-    }
+        Err(error) => return Err(io_error(error)),
+    };
+    restrict_access(&file).map_err(io_error)?;
+
+    // Read one byte more than a key pair has, so that a longer file counts as damaged.
+    let mut bytes = Vec::with_capacity(64);
+    file.take(65).read_to_end(&mut bytes).map_err(io_error)?;
+
+    parse_key_pair(&bytes).ok_or_else(|| IdentityError::Damaged(path.to_owned()))
+}
+
+/// Parses a secret and a public key; `None` if the length is wrong or the keys do not match.
+fn parse_key_pair(bytes: &[u8]) -> Option<SigningKey> {
+    let pair = <[u8; 64]>::try_from(bytes).ok()?;
+    SigningKey::from_keypair_bytes(&pair).ok()
 }
 
 /// Removes the access rights of other users.

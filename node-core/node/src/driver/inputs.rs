@@ -1,4 +1,7 @@
 //! Input queues of the event loop.
+//!
+//! Each component sends to the loop through a queue of its own, and the loop takes from the queues
+//! in turn. A closed queue is an input too, because it means that its component has ended.
 
 use std::fmt;
 
@@ -71,12 +74,22 @@ impl DriverInputs {
     pub(super) async fn next(&mut self, deadline: Instant) -> DriverInput {
         let requests = &mut self.requests;
         tokio::select! {
-            event = self.net.recv() => event.map_or(DriverInput::Ended(InputSource::Net), DriverInput::Net),
-            event = self.store.recv() => event.map_or(DriverInput::Ended(InputSource::Store), DriverInput::Store),
-            event = self.host.recv() => event.map_or(DriverInput::Ended(InputSource::Host), DriverInput::Host),
-            request = recv_optional(requests) => {
-                request.map_or_else(|| self.on_handles_dropped(), DriverInput::Request)
-            }
+            event = self.net.recv() => match event {
+                Some(event) => DriverInput::Net(event),
+                None => DriverInput::Ended(InputSource::Net),
+            },
+            event = self.store.recv() => match event {
+                Some(event) => DriverInput::Store(event),
+                None => DriverInput::Ended(InputSource::Store),
+            },
+            event = self.host.recv() => match event {
+                Some(event) => DriverInput::Host(event),
+                None => DriverInput::Ended(InputSource::Host),
+            },
+            request = recv_optional(requests) => match request {
+                Some(request) => DriverInput::Request(request),
+                None => self.on_handles_dropped(),
+            },
             Some(route_request) = self.route_requests.recv() => DriverInput::Route(route_request),
             Some(input) = self.results.recv() => DriverInput::TaskResult(input),
             () = sleep_until(deadline) => DriverInput::Timer,
@@ -84,23 +97,26 @@ impl DriverInputs {
     }
 
     fn on_handles_dropped(&mut self) -> DriverInput {
+        // The loop keeps running during the graceful leave, and the closed queue would wake it
+        // again and again.
         self.requests = None;
         DriverInput::Ended(InputSource::Handles)
     }
 
     /// Returns queued inputs, at most one per queue, so that no queue starves another.
     pub(super) fn poll_queues(&mut self) -> Vec<DriverInput> {
-        [
-            try_next(&mut self.store, DriverInput::Store, Some(InputSource::Store)),
-            try_next(&mut self.host, DriverInput::Host, Some(InputSource::Host)),
-            self.requests.as_mut().and_then(|queue| try_next(queue, DriverInput::Request, None)),
-            try_next(&mut self.route_requests, DriverInput::Route, None),
-            try_next(&mut self.results, DriverInput::TaskResult, None),
-            try_next(&mut self.net, DriverInput::Net, Some(InputSource::Net)),
-        ]
-        .into_iter()
-        .flatten()
-        .collect()
+        let mut batch = Vec::new();
+
+        batch.extend(try_next(&mut self.store, DriverInput::Store, Some(InputSource::Store)));
+        batch.extend(try_next(&mut self.host, DriverInput::Host, Some(InputSource::Host)));
+        if let Some(requests) = &mut self.requests {
+            batch.extend(try_next(requests, DriverInput::Request, None));
+        }
+        batch.extend(try_next(&mut self.route_requests, DriverInput::Route, None));
+        batch.extend(try_next(&mut self.results, DriverInput::TaskResult, None));
+        batch.extend(try_next(&mut self.net, DriverInput::Net, Some(InputSource::Net)));
+
+        batch
     }
 }
 

@@ -1,5 +1,10 @@
 //! Leases of this node: requests them from the Raft group for exclusive agents and for the node's
 //! names, and renews them.
+//!
+//! An exclusive agent must never run on two nodes at once, so it runs only while its node holds a
+//! lease. The node's state machine asks for a lease with a *claim*, which an `Epoch` identifies.
+//! One task for each claim acquires and renews the lease, and reports every grant and the loss of
+//! the lease to the state machine.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -45,7 +50,9 @@ pub(super) struct LeaseTasks {
 #[derive(Clone, Debug)]
 pub(super) struct LeaseClaim {
     pub(super) lock: LockKey,
+    /// Id of this claim.
     pub(super) claim: Epoch,
+    /// Duration of the lease after each grant or renewal.
     pub(super) lease: Duration,
 }
 
@@ -68,6 +75,7 @@ const VOTERS_INTERVAL: Duration = Duration::from_millis(100);
 pub(super) async fn watch_voters(base: Base) {
     let mut ticks = Ticks::new(VOTERS_INTERVAL, &base.inputs);
     let mut reported = Voters::default();
+
     while ticks.next().await {
         let voters = base.consensus.group().map(|group| group.voters()).unwrap_or_default();
         if voters != reported && base.inputs.send(Input::Voters(voters)).await.is_err() {
@@ -87,12 +95,14 @@ impl LeaseTasks {
     pub(super) fn claim(&self, request: LeaseClaim, clock: Clock, inputs: &mpsc::Sender<Input>) {
         let (release_sender, release_signal) = oneshot::channel();
         self.claims.lock().insert(request.claim, release_sender);
+
         let claims = Arc::clone(&self.claims);
         let Self { consensus, host, name_lease, .. } = self.clone();
         let inputs = inputs.clone();
         let expires_at = Instant::now();
         let task =
             LeaseTask { claim: request, consensus, host, name_lease, clock, inputs, expires_at };
+
         self.tasks.spawn(self.supervisor.critical("lease", async move {
             let claim = task.claim.claim;
             task.run(release_signal).await;
@@ -103,7 +113,7 @@ impl LeaseTasks {
     /// Releases a claim.
     pub(super) fn release(&self, claim: Epoch) {
         // The task observes the dropped sender.
-        drop(self.claims.lock().remove(&claim));
+        self.claims.lock().remove(&claim);
     }
 
     /// Returns `true` if the holder of a lock is an active claim of this node.
@@ -120,10 +130,11 @@ impl LeaseTasks {
     ) {
         let consensus = self.consensus.clone();
         let inputs = inputs.clone();
+
         self.tasks.spawn(async move {
             let result = propose_name_command(&consensus, command).await;
             // A closed queue means that the node has stopped.
-            drop(inputs.send(Input::NameLeaseResponse { ticket, result }).await);
+            let _ = inputs.send(Input::NameLeaseResponse { ticket, result }).await;
         });
     }
 }
@@ -135,15 +146,17 @@ impl LeaseTask {
     const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Pause after a failed attempt.
     const RETRY_DELAY: Duration = Duration::from_millis(100);
-    /// Timeout for acquiring the lease. It is long enough for an earlier lease to expire that a
+    /// Timeout for acquiring the lease. It leaves time for the expiry of an earlier lease that a
     /// failed leader still tracked.
     const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(3);
-    /// Margin before the end of a lease at which the guard kills a program that could not be
-    /// stopped.
+    /// Margin before the end of a lease at which the process guard kills a program that could not
+    /// be stopped.
     const GUARD_MARGIN: Duration = Duration::from_millis(500);
 
+    /// Acquires the lease, and renews it until it is released or lost, or the node stops.
     async fn run(mut self, mut release_signal: oneshot::Receiver<()>) {
         let Some(token) = self.acquire().await else { return };
+
         let mut pause = Self::RENEW_INTERVAL;
         let lock = self.claim.lock.clone();
         loop {
@@ -152,13 +165,16 @@ impl LeaseTask {
                 _ = &mut release_signal => return self.release_lease(lock, token).await,
                 () = self.inputs.closed() => return,
             }
+
             let renew = CoordinationCommand::Renew { lock: lock.clone(), token };
             pause = match self.propose(renew).await {
                 Ok(_) => Self::RENEW_INTERVAL,
                 Err(ProposeError::Refused(_) | ProposeError::Forbidden) => {
+                    tracing::warn!(%lock, "a lease is lost: its renewal was refused");
                     return self.report(LeaseUpdate::Lost { holder: None }).await;
                 }
-                Err(_) if self.expires_at <= Instant::now() => {
+                Err(error) if self.expires_at <= Instant::now() => {
+                    tracing::warn!(%lock, %error, "a lease is lost: it was not renewed in time");
                     return self.report(LeaseUpdate::Lost { holder: None }).await;
                 }
                 Err(_) => Self::RETRY_DELAY,
@@ -179,49 +195,52 @@ impl LeaseTask {
             lease,
             wait: false,
         };
+
         let deadline = Instant::now() + Self::ACQUIRE_TIMEOUT;
         loop {
             match self.propose(command.clone()).await {
                 Ok(token) => return Some(token),
-                // An earlier claim of this node, from this run or a previous one, is about to end.
-                Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
-                    ..
-                }))) if is_name_lease && Instant::now() < deadline => {
-                    tokio::time::sleep(Self::RETRY_DELAY).await;
-                }
                 Err(ProposeError::Refused(ApplyError::Coordination(CoordinationError::Held {
                     holder,
                     ..
                 }))) => {
-                    self.report(LeaseUpdate::Lost { holder: Some(holder.node) }).await;
-                    return None;
+                    // The lease on this node's names can be held only by an earlier claim of this
+                    // node, from this run or a previous one. That claim is about to end.
+                    let should_retry = is_name_lease && Instant::now() < deadline;
+                    if !should_retry {
+                        self.report(LeaseUpdate::Lost { holder: Some(holder.node) }).await;
+                        return None;
+                    }
                 }
-                // The result is unknown: repeating the same claim yields the same response.
-                Err(ProposeError::Unknown) if Instant::now() < deadline => {
-                    tokio::time::sleep(Self::RETRY_DELAY).await;
-                }
+                // A retry is safe, because repeating the same claim yields the same response.
+                Err(ProposeError::Unknown) if Instant::now() < deadline => {}
                 Err(error) => {
                     tracing::debug!(lock = %self.claim.lock, %error, "a lease was not granted");
                     self.report(LeaseUpdate::Lost { holder: None }).await;
                     return None;
                 }
             }
+
+            tokio::time::sleep(Self::RETRY_DELAY).await;
         }
     }
 
-    /// Proposes a grant or renewal, and reports the new lease to the node.
+    /// Proposes a grant or renewal, reports the new lease to the node, and returns its token.
     async fn propose(&mut self, command: CoordinationCommand) -> Result<u64, ProposeError> {
         let lease = self.claim.lease;
+
         // The clocks are read before the proposal. The Raft group starts the lease later, so the
         // lease never ends there before it ends here.
         let requested_at = Instant::now();
         let node_time = self.clock.now().at;
         let uptime_at_request = clock::uptime();
+
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let response = group.propose(command, None, Self::ATTEMPT_TIMEOUT).await?;
         let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = response else {
             return Err(ProposeError::Unknown);
         };
+
         self.expires_at = requested_at + lease;
         let LeaseClaim { lock, claim, .. } = &self.claim;
         if lock.kind == LockKind::Names {
@@ -230,6 +249,7 @@ impl LeaseTask {
             let kill_at = (uptime_at_request + lease).saturating_sub(Self::GUARD_MARGIN);
             self.host.extend_lease(&lock.name, kill_at).await;
         }
+
         self.report(LeaseUpdate::Granted { token, until: node_time + lease }).await;
         Ok(token)
     }
@@ -243,6 +263,8 @@ impl LeaseTask {
                 self.host.drop_lease(&lock.name);
             }
         }
+
+        // Once the lease has expired, nothing is left to release.
         while Instant::now() < self.expires_at {
             let Some(group) = self.consensus.group() else { return };
             let release = CoordinationCommand::Release { lock: lock.clone(), token };
@@ -256,7 +278,7 @@ impl LeaseTask {
     async fn report(&self, lease_update: LeaseUpdate) {
         let LeaseClaim { lock, claim, .. } = self.claim.clone();
         // A closed queue means that the node has stopped.
-        drop(self.inputs.send(Input::Lease { lock, claim, lease_update }).await);
+        let _ = self.inputs.send(Input::Lease { lock, claim, lease_update }).await;
     }
 }
 
@@ -271,12 +293,14 @@ async fn propose_name_command(
     command: name_leases::NameLeaseCommand,
 ) -> Result<name_leases::NameLeaseResponse, NameCommandError> {
     let deadline = Instant::now() + PROPOSE_TIMEOUT;
-    let mut number = None;
+    let mut proposal_number = None;
+
     loop {
-        let group = consensus.wait_for_group().await.or(Err(NameCommandError::NoLeader))?;
-        let number = number.get_or_insert_with(|| group.number());
+        let group = consensus.wait_for_group().await.map_err(|_| NameCommandError::NoLeader)?;
+        let number = proposal_number.get_or_insert_with(|| group.number());
         let remaining = deadline.saturating_duration_since(Instant::now());
         let result = group.propose_as(number, None, command.clone().into(), None, remaining).await;
+
         let error = match result {
             Ok(ApplyResponse::Names(response)) => return Ok(response),
             Err(ProposeError::Refused(ApplyError::Names(reason))) => {
@@ -293,7 +317,9 @@ async fn propose_name_command(
                 ProposeError::Unknown | ProposeError::Refused(_) | ProposeError::TooLarge { .. },
             ) => NameCommandError::Unknown,
         };
-        if error != NameCommandError::Unknown || deadline <= Instant::now() {
+
+        let should_retry = error == NameCommandError::Unknown && Instant::now() < deadline;
+        if !should_retry {
             return Err(error);
         }
         tokio::time::sleep(LeaseTask::RETRY_DELAY).await;

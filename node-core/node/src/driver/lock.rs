@@ -1,4 +1,8 @@
 //! Lock that reserves a data folder for one process.
+//!
+//! The lock is a file lock of the operating system, so it ends with its process, also after a
+//! crash. The file names that process and its machine, so that others can tell a person which
+//! process is in the way.
 
 use std::{
     fmt,
@@ -49,9 +53,15 @@ impl Lock {
     ///
     /// See [`LockFailure`].
     pub fn take(data: &Path) -> Result<Self, LockFailure> {
-        let mut options = OpenOptions::new();
-        let options = options.read(true).write(true).create(true).truncate(false);
-        let mut file = options.open(data.join(FILE)).map_err(LockFailure::Io)?;
+        // The file is not truncated yet, because it may name the process that holds the lock.
+        let mut file = OpenOptions::new()
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(false)
+            .open(data.join(FILE))
+            .map_err(LockFailure::Io)?;
+
         for attempts_left in (0..LOCK_ATTEMPTS).rev() {
             match file.try_lock() {
                 Ok(()) => break,
@@ -60,15 +70,19 @@ impl Lock {
                 Err(TryLockError::Error(error)) => return Err(LockFailure::Io(error)),
             }
         }
-        let machine = sysinfo::System::host_name().unwrap_or_default();
-        let write_holder = |file: &mut File| {
-            file.set_len(0)?;
-            file.rewind()?;
-            writeln!(file, "{} {machine}", std::process::id())
-        };
+
         write_holder(&mut file).map_err(LockFailure::Io)?;
         Ok(Self { _file: file })
     }
+}
+
+/// Replaces the content of the lock file with the id and the machine of this process.
+fn write_holder(file: &mut File) -> io::Result<()> {
+    let machine = sysinfo::System::host_name().unwrap_or_default();
+
+    file.set_len(0)?;
+    file.rewind()?;
+    writeln!(file, "{} {machine}", std::process::id())
 }
 
 impl Holder {
@@ -78,9 +92,11 @@ impl Holder {
         let file = match File::open(data.join(FILE)) {
             Ok(file) => file,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return None,
+            // A lock that cannot be checked counts as held by an unknown process.
             Err(_) => return Some(Self::default()),
         };
-        // Closing the file releases the lock.
+
+        // If this takes the lock, closing the file releases it again.
         if file.try_lock_shared().is_ok() { None } else { Some(Self::read(file)) }
     }
 
@@ -89,15 +105,18 @@ impl Holder {
     pub fn remote_machine(&self) -> Option<&str> {
         let machine = self.machine.as_deref().filter(|machine| !machine.is_empty())?;
         let local_machine = sysinfo::System::host_name().ok()?;
-        (machine != local_machine).then_some(machine)
+        if machine == local_machine { None } else { Some(machine) }
     }
 
+    /// Parses the output of `write_holder`, as far as it is readable.
     fn read(file: File) -> Self {
         let mut text = String::new();
         if file.take(MAX_LEN).read_to_string(&mut text).is_err() {
             return Self::default();
         }
-        let (pid, machine) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
+
+        let line = text.trim();
+        let (pid, machine) = line.split_once(' ').unwrap_or((line, ""));
         Self { pid: pid.parse().ok(), machine: Some(machine.to_owned()) }
     }
 }
@@ -108,6 +127,7 @@ impl fmt::Display for Holder {
             Some(pid) => write!(f, "process {pid}")?,
             None => f.write_str("another process")?,
         }
+
         match self.remote_machine() {
             Some(machine) => write!(f, " on the machine {machine}"),
             None => Ok(()),

@@ -1,4 +1,8 @@
 //! Lease on the names that the Raft group granted to this node.
+//!
+//! Once the lease has expired, another node may hold these names, so this node must stop using them
+//! in time. The monotonic clock alone cannot ensure that, because it may pause while the machine
+//! sleeps. The end of the lease is therefore also measured by the machine's uptime.
 
 use std::{sync::Arc, time::Duration};
 
@@ -8,17 +12,17 @@ use covey_types::Epoch;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
-/// End of the lease on this node's names, readable outside the event loop. Measured by two clocks,
-/// one of which continues while the machine sleeps. Clones share the lease.
+/// End of the lease on this node's names, readable outside the event loop. Clones share the lease.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NameLeaseClock(Arc<Mutex<Option<LeaseEnd>>>);
 
 #[derive(Clone, Copy, Debug)]
 struct LeaseEnd {
+    /// Id of the claim to which the lease was granted.
     claim: Epoch,
     at: Instant,
-    /// `at`, as time since the machine booted.
-    up: Duration,
+    /// The same moment as `at`, as time since the machine booted.
+    uptime: Duration,
 }
 
 impl NameLeaseClock {
@@ -27,12 +31,16 @@ impl NameLeaseClock {
         &self,
         claim: Epoch,
         requested_at: Instant,
-        up: Duration,
+        uptime_at_request: Duration,
         lease: Duration,
     ) {
+        // The margin makes the lease end here before it ends in the Raft group.
         let local_lease = lease.saturating_sub(Registry::LEASE_MARGIN);
-        *self.lock() =
-            Some(LeaseEnd { claim, at: requested_at + local_lease, up: up + local_lease });
+        *self.lock() = Some(LeaseEnd {
+            claim,
+            at: requested_at + local_lease,
+            uptime: uptime_at_request + local_lease,
+        });
     }
 
     /// Ends the lease of a claim that was released.
@@ -45,7 +53,7 @@ impl NameLeaseClock {
         self.lock().is_some_and(|end| end.is_valid())
     }
 
-    /// Takes the claim of an expired lease; reported once.
+    /// Returns the claim of an expired lease, and forgets it, so that the expiry is reported once.
     pub(super) fn take_expired(&self) -> Option<Epoch> {
         self.lock().take_if(|end| !end.is_valid()).map(|end| end.claim)
     }
@@ -57,7 +65,7 @@ impl NameLeaseClock {
 
 impl LeaseEnd {
     fn is_valid(self) -> bool {
-        Instant::now() < self.at && clock::uptime() < self.up
+        Instant::now() < self.at && clock::uptime() < self.uptime
     }
 }
 

@@ -1,4 +1,8 @@
 //! Task that reports the replicated name leases to the node.
+//!
+//! The Raft group decides which node holds each leased name, but the node's state machine cannot
+//! read the cluster state. This task sends it all holders once for each Raft group, and after that
+//! only the changes. The task also releases a lease that an earlier run of this node left behind.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,8 +27,15 @@ pub(super) struct NameLeaseFollower {
     pub(super) tasks: TaskSet,
 }
 
-/// Update for the node: log index, `true` for a full snapshot, and the holder of each name.
-type NameLeaseUpdate = (u64, bool, Vec<(Name, Option<NameLease>)>);
+/// Change of the holders of names, for the node.
+struct NameLeaseUpdate {
+    /// Log index of the last included change.
+    index: u64,
+    /// Whether `names` is a full snapshot rather than a list of changes.
+    whole: bool,
+    /// Names with their leases; `None` for a name that is no longer held.
+    names: Vec<(Name, Option<NameLease>)>,
+}
 
 impl NameLeaseFollower {
     /// Time for which the release of an earlier lease is attempted. After this time the lease has
@@ -42,6 +53,7 @@ impl NameLeaseFollower {
         loop {
             group_changes.mark_unchanged();
             let group = consensus.group();
+
             tokio::select! {
                 () = self.follow_group(group, &inputs) => {}
                 () = inputs.closed() => return,
@@ -53,20 +65,24 @@ impl NameLeaseFollower {
     /// Reports the name leases of one Raft group while that group is open.
     async fn follow_group(&self, group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
         let Some(group) = group else { return std::future::pending().await };
+
         let mut changes = group.follow(StatePart::Names);
         let mut reported_index = None;
         let mut released_token = None;
+
         loop {
             changes.mark_unchanged();
             let (update, _) =
                 group.read_local(|state| changes_since(state.name_leases(), reported_index));
-            if let Some((index, whole, names)) = update {
+            if let Some(NameLeaseUpdate { index, whole, names }) = update {
                 reported_index = Some(index);
                 if inputs.send(Input::NamesHeld { index, whole, names }).await.is_err() {
                     return;
                 }
             }
+
             self.end_previous_lease(&group, &mut released_token);
+
             if changes.changed().await.is_err() {
                 // The Raft group is closed; `follow` continues with the next one.
                 return std::future::pending().await;
@@ -77,52 +93,53 @@ impl NameLeaseFollower {
     /// Releases the lease of this node's previous run, or of an abandoned claim, so that other
     /// nodes need not wait for its expiry.
     ///
-    /// `released_token` holds the token of the lease that was released last, so that each lease is released
-    /// only once.
+    /// `released_token` holds the token of the lease that was released last, so that each lease is
+    /// released only once.
     fn end_previous_lease(&self, group: &Arc<RaftGroup>, released_token: &mut Option<u64>) {
         let lock = LockKey::names(self.me);
-        let (lease, _) = group.read_local(|state| {
-            state
-                .coordination()
-                .lock_state(&lock)
-                .and_then(|lock_state| lock_state.leases.first().cloned())
-        });
-        let Some(lease) = lease.filter(|lease| !self.lease_tasks.holds_claim(&lease.holder)) else {
-            return;
-        };
-        if released_token.replace(lease.token) == Some(lease.token) {
+        let (lease, _) = group
+            .read_local(|state| state.coordination().lock_state(&lock)?.leases.first().cloned());
+        let Some(lease) = lease else { return };
+
+        let is_in_use = self.lease_tasks.holds_claim(&lease.holder);
+        if is_in_use || *released_token == Some(lease.token) {
             return;
         }
-        let group = Arc::clone(group);
-        let token = lease.token;
-        self.tasks.spawn(async move {
-            let deadline = Instant::now() + Self::END_TIMEOUT;
-            while Instant::now() < deadline {
-                let command = CoordinationCommand::Release { lock: lock.clone(), token };
-                match group.propose(command, None, Self::ATTEMPT_TIMEOUT).await {
-                    Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
-                    Err(error) => {
-                        tracing::debug!(%error, "cannot release an earlier lease");
-                        tokio::time::sleep(Self::RETRY_DELAY).await;
-                    }
+
+        *released_token = Some(lease.token);
+        self.tasks.spawn(Self::release(Arc::clone(group), lock, lease.token));
+    }
+
+    /// Proposes the release of a lease until the group has decided on it, or the lease has expired.
+    async fn release(group: Arc<RaftGroup>, lock: LockKey, token: u64) {
+        let deadline = Instant::now() + Self::END_TIMEOUT;
+        while Instant::now() < deadline {
+            let command = CoordinationCommand::Release { lock: lock.clone(), token };
+            match group.propose(command, None, Self::ATTEMPT_TIMEOUT).await {
+                Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
+                Err(error) => {
+                    tracing::debug!(%error, "cannot release an earlier lease");
+                    tokio::time::sleep(Self::RETRY_DELAY).await;
                 }
             }
-        });
+        }
     }
 }
 
-/// Returns the changes since log index `applied`; a full snapshot without an index, or after too many
-/// changes.
+/// Returns the changes since the log index `applied`; `None` if there are none.
 fn changes_since(name_leases: &NameLeases, applied: Option<u64>) -> Option<NameLeaseUpdate> {
     let index = name_leases.last_change();
-    let current_entry = |name: &Name| (name.clone(), name_leases.get(name).cloned());
-    match applied.and_then(|applied| name_leases.changed_after(applied)) {
-        Some(_) if applied == Some(index) => None,
-        Some(names) => Some((index, false, names.map(current_entry).collect())),
-        None => {
-            let entries =
-                name_leases.iter().map(|(name, lease)| (name.clone(), Some(lease.clone())));
-            Some((index, true, entries.collect()))
-        }
+
+    let Some(changed) = applied.and_then(|applied| name_leases.changed_after(applied)) else {
+        // Nothing was reported yet, or the changes since then are no longer all kept.
+        let names =
+            name_leases.iter().map(|(name, lease)| (name.clone(), Some(lease.clone()))).collect();
+        return Some(NameLeaseUpdate { index, whole: true, names });
+    };
+    if applied == Some(index) {
+        return None;
     }
+
+    let names = changed.map(|name| (name.clone(), name_leases.get(name).cloned())).collect();
+    Some(NameLeaseUpdate { index, whole: false, names })
 }

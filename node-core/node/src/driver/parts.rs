@@ -1,4 +1,7 @@
 //! Components of a running node.
+//!
+//! `NodeParts` bundles a handle to each component. The event loop executes the node's effects
+//! through these handles, and commands use them for work that does not involve the state machine.
 
 use std::{net::IpAddr, path::PathBuf, sync::Arc};
 
@@ -31,23 +34,30 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct NodeParts {
     pub(crate) net: Net,
+    /// Database of the node.
     pub(crate) store: Store,
+    /// Runner of the agents on this node.
     pub(crate) host: Host,
+    /// Calls to agents, and queries to other members.
     pub(crate) rpc: NodeRpc,
     pub(crate) consensus: ConsensusHandle,
     /// Owner of the long-lived tasks.
     pub(crate) supervisor: Supervisor,
     /// Owner of the tasks of single requests and connections.
     pub(crate) tasks: TaskSet,
+    /// State that this node kept from the clusters that it has left.
     pub(crate) archives: Archives,
     /// File that lists the folders to which this node has exported.
     pub(crate) export_targets: PathBuf,
     pub(crate) name_lease: NameLeaseClock,
     pub(crate) sealed_bids: SealedBidStore,
+    /// Source of the metrics of this node.
     pub(crate) monitor: Monitor,
     pub(crate) availability: Availability,
+    /// Stored files, which members fetch from each other by their id.
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,
+    /// Jobs that were started together, one for each input.
     pub(crate) maps: Maps,
     pub(crate) execs: ExecSessions,
     pub(crate) stacks: Stacks,

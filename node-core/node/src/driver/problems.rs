@@ -1,4 +1,8 @@
-//! Problems that only the shell knows: of the disk, the identity and the Raft group.
+//! Problems that the node's state machine cannot see, such as those of the disk or the Raft group.
+//!
+//! A problem is a state that needs a person. The *shell*, the code around the state machine, polls
+//! its components for such states once a second, and reports the list whenever it has changed. Each
+//! submodule words the problems of one component.
 
 mod disk;
 mod https;
@@ -13,12 +17,12 @@ mod survivor;
 
 use std::time::Duration;
 
-use covey_cluster_logic::cluster_state::ClusterState;
 use covey_node_logic::{
     Node,
     problems::{ProblemKind, ProblemView, Remedy},
 };
-use covey_types::{alert::Subject, node_summary::DiskState};
+use covey_raft::RaftGroup;
+use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
 use tokio::time::Instant;
 
 use self::{leader::LeaderWatch, survivor::SurvivorWatch};
@@ -44,9 +48,10 @@ impl ShellProblems {
         self.duplicate = Some((address, Instant::now()));
     }
 
-    /// Returns the problems; `None` if they are those of the last call.
+    /// Returns the problems; `None` if they have not changed since the last call.
     pub(super) fn poll(&mut self, node: &Node, parts: &NodeParts) -> Option<Vec<ProblemView>> {
         let me = node.id();
+
         let mut problems = disk::problems(me, parts);
         problems.extend(snapshots::problems(&parts.content.damaged()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
@@ -54,38 +59,67 @@ impl ShellProblems {
         problems.extend(parts.stacks.problems());
         problems.extend(https::problem(me, &parts.https.faults()));
         problems.extend(models::failed_copies(me, &parts.model_copies.views()));
-        let (names, copies) = (parts.models.save_error(), parts.model_copies.save_error());
-        problems.extend(models::unsaved_files(me, names, copies));
-        self.duplicate.take_if(|(_, at)| at.elapsed() >= Self::DUPLICATE_TTL);
-        problems.extend(self.duplicate.iter().map(|(address, _)| {
-            let text = format!("Duplicate identity at {address}");
-            ProblemView::new(ProblemKind::DuplicateIdentity, Subject::Node(me), text)
-                .detail("Its data folder is a copy of this one. Start Covey there with a new one.")
-                .remedy(Remedy::check_connection())
-        }));
+        problems.extend(models::unsaved_files(
+            me,
+            parts.models.save_error(),
+            parts.model_copies.save_error(),
+        ));
+        problems.extend(self.duplicate_problem(me));
         if let Some(group) = parts.consensus.group() {
-            problems.extend(self.leader.problem(Instant::now(), &group.view()));
-            let is_alone = group.has_overlay() && group.voters().is_lost();
-            let survival = self.survivor.problem(Instant::now(), is_alone.then(|| group.cluster()));
-            let removal =
-                group.needs_recovery().then(|| survivor::removal_problem(group.cluster()));
-            problems.extend(removal.or(survival));
-            let journal = group.damaged_journal();
-            problems.extend(journal.map(|path| survivor::journal_problem(group.cluster(), path)));
-            let add_schedule_problems = |state: &ClusterState| {
-                let entries = state.schedules().iter();
-                problems.extend(
-                    entries.filter_map(|(name, schedule)| schedules::problem(name, &schedule.runs)),
-                );
-            };
-            group.read_tasks(add_schedule_problems);
-            problems.extend(group.read_local(|it| reservations::problems(node, it.economics())).0);
+            problems.extend(self.group_problems(node, &group));
         }
+
         if problems == self.reported {
             return None;
         }
+
         self.reported.clone_from(&problems);
         Some(problems)
+    }
+
+    /// Returns the problem of a second machine with this node's identity, if one was seen recently.
+    fn duplicate_problem(&mut self, me: NodeId) -> Option<ProblemView> {
+        self.duplicate.take_if(|(_, detected_at)| detected_at.elapsed() >= Self::DUPLICATE_TTL);
+        let (address, _) = self.duplicate.as_ref()?;
+
+        let text = format!("Duplicate identity at {address}");
+        let problem = ProblemView::new(ProblemKind::DuplicateIdentity, Subject::Node(me), text)
+            .detail("Its data folder is a copy of this one. Start Covey there with a new one.")
+            .remedy(Remedy::check_connection());
+        Some(problem)
+    }
+
+    /// Returns the problems of the Raft group, and of the schedules and reservations in its state.
+    fn group_problems(&mut self, node: &Node, group: &RaftGroup) -> Vec<ProblemView> {
+        let cluster = group.cluster();
+        let mut problems = Vec::new();
+        problems.extend(self.leader.problem(Instant::now(), &group.view()));
+
+        // The watch keeps measuring the time alone, even while another problem takes its place.
+        let is_alone = group.has_overlay() && group.voters().is_lost();
+        let alone_in = if is_alone { Some(cluster) } else { None };
+        let survivor_problem = self.survivor.problem(Instant::now(), alone_in);
+        if group.needs_recovery() {
+            problems.push(survivor::removal_problem(cluster));
+        } else {
+            problems.extend(survivor_problem);
+        }
+
+        if let Some(path) = group.damaged_journal() {
+            problems.push(survivor::journal_problem(cluster, path));
+        }
+
+        group.read_tasks(|state| {
+            for (name, schedule) in state.schedules().iter() {
+                problems.extend(schedules::problem(name, &schedule.runs));
+            }
+        });
+
+        let (contests, _) =
+            group.read_local(|state| reservations::problems(node, state.economics()));
+        problems.extend(contests);
+
+        problems
     }
 
     /// Returns the worst fault of the disk, which the members see.

@@ -1,5 +1,9 @@
 //! Quarantine of data before a node starts: a damaged database, the stores of a later version, or
 //! the data of a lost identity.
+//!
+//! To quarantine data is to move it aside, so that the node can start with empty stores while a
+//! person can still inspect the old ones. The move happens under the lock of the data folder, and
+//! therefore never beside a running node.
 
 use std::{
     fs, io,
@@ -38,13 +42,16 @@ pub enum StoreQuarantineError {
 pub async fn quarantine_database(
     options: &StartOptions,
 ) -> Result<QuarantinedDatabase, StoreQuarantineError> {
+    // Without this check, `load_or_create` would create an identity in a folder that has none.
     let identity = options.path(IDENTITY);
     if !identity.exists() {
         return Err(QuarantineDatabaseError::NotDamaged.into());
     }
+
     let _lock = open_folder(options)?;
     let key = identity::load_or_create(&identity).map_err(StartError::from)?;
     let me = NodeId(key.verifying_key().to_bytes());
+
     Ok(covey_database::quarantine_database(&options.path(DATABASE), me, clock::wall()).await?)
 }
 
@@ -57,15 +64,20 @@ pub async fn quarantine_database(
 pub async fn quarantine_later_stores(
     options: &StartOptions,
 ) -> Result<PathBuf, StoreQuarantineError> {
-    let [identity, database, group] = [IDENTITY, DATABASE, "group"].map(|name| options.path(name));
+    let identity = options.path(IDENTITY);
     if !identity.exists() {
         return Err(QuarantineDatabaseError::NotLater.into());
     }
+
     let _lock = open_folder(options)?;
     let key = identity::load_or_create(&identity).map_err(StartError::from)?;
     let me = NodeId(key.verifying_key().to_bytes());
+
+    let database = options.path(DATABASE);
+    let group = options.path("group");
     let target = options.path(&format!("later-version-{}", clock::wall().0));
     covey_database::quarantine_later_stores(&database, &group, me, &target).await?;
+
     Ok(target)
 }
 
@@ -102,15 +114,24 @@ pub fn discard_identity(folder: &Path) -> io::Result<()> {
 ///
 /// The caller holds the lock of the folder.
 pub(super) fn archive_lost_identity(options: &StartOptions) -> io::Result<()> {
-    let existing_files = || IDENTITY_FILES.iter().filter(|name| options.path(name).exists());
-    if options.path(IDENTITY).exists() || existing_files().next().is_none() {
+    if options.path(IDENTITY).exists() {
         return Ok(());
     }
+
+    let has_old_data = IDENTITY_FILES.iter().any(|name| options.path(name).exists());
+    if !has_old_data {
+        return Ok(());
+    }
+
     let folder = options.path(&format!("without-identity-{}", clock::wall().0));
     fs::create_dir(&folder)?;
-    for name in existing_files() {
-        fs::rename(options.path(name), folder.join(name))?;
+    for name in IDENTITY_FILES {
+        let path = options.path(name);
+        if path.exists() {
+            fs::rename(path, folder.join(name))?;
+        }
     }
+
     let folder = folder.display();
     tracing::warn!(%folder, "the identity is gone: a new node begins, the old data was moved");
     Ok(())

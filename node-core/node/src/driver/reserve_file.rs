@@ -18,19 +18,22 @@ const START_BYTES: u64 = 2 << 20;
 /// Frees half of the reserve if the disk is too full for a start. The rest stays for later starts,
 /// because the program that filled the disk may take the freed space too.
 pub(super) fn release_if_needed(folder: &Path) -> io::Result<()> {
-    if volume::room(folder).is_none_or(|(free, _)| free >= START_BYTES) {
+    let Some((free_bytes, _)) = volume::room(folder) else { return Ok(()) };
+    if free_bytes >= START_BYTES {
         return Ok(());
     }
 
     let file = File::options().write(true).open(folder.join(FILE))?;
     file.set_len(file.metadata()?.len() / 2)?;
+
     // A journaling file system reuses the blocks only after a commit.
     file.sync_all()
 }
 
 /// Completes the reserve if the disk has ample room.
 pub(super) fn refill(folder: &Path) -> io::Result<()> {
-    if volume::room(folder).is_none_or(|(free, _)| free < 4 * FULL_BYTES) {
+    let Some((free_bytes, _)) = volume::room(folder) else { return Ok(()) };
+    if free_bytes < 4 * FULL_BYTES {
         return Ok(());
     }
 
@@ -39,6 +42,7 @@ pub(super) fn refill(folder: &Path) -> io::Result<()> {
         allocate(&file)?;
         file.sync_all()?;
     }
+
     Ok(())
 }
 

@@ -1,4 +1,7 @@
-//! State of a starting node: its stored state, and the options that change it.
+//! Builds the state machine of a starting node from its stored state and its start options.
+//!
+//! The *profile* is the stored description of the node, such as its name and labels. Options that
+//! differ from the profile become commands, which the event loop executes first.
 
 use covey_cluster_logic::settings::Values;
 use covey_node_logic::{
@@ -24,7 +27,8 @@ pub(crate) fn restore_node(
     values: &Values,
 ) -> Result<(Clock, Node), StartError> {
     let default_name = options.name.clone().unwrap_or_else(default_name::of_this_machine);
-    let host_name = options.name.is_none().then(|| default_name.clone());
+    let host_name = if options.name.is_none() { Some(default_name.clone()) } else { None };
+
     let restore = Restore {
         key,
         seed: entropy::bytes()?,
@@ -34,6 +38,7 @@ pub(crate) fn restore_node(
         machine: with_configured_limits(Machine { host_name, ..machine }, values),
         pairing: PairingSettings { join_key: options.join_key.as_ref().map(|link| link.key) },
     };
+
     let clock = Clock::start();
     let node = Node::new(clock.now(), restore);
     Ok((clock, node))
@@ -48,24 +53,37 @@ fn with_configured_limits(machine: Machine, values: &Values) -> Machine {
 /// Returns the settings that differ from the node's stored profile, as commands of the owner, so
 /// that they are persisted and published like any other change.
 pub(crate) fn profile_commands(options: &StartOptions, profile: Option<&Profile>) -> Vec<Command> {
-    let name =
-        options.name.clone().filter(|name| profile.is_some_and(|profile| profile.name != *name));
-    let labels = options
-        .labels
-        .clone()
-        .filter(|labels| profile.map_or(!labels.is_empty(), |profile| profile.labels != *labels));
-    let programs = options
-        .programs
-        .filter(|programs| profile.and_then(|profile| profile.programs) != Some(*programs));
+    let mut commands = Vec::new();
+
+    // A node without a profile gets the name from `restore_node`, as its default name.
+    if let Some(name) = &options.name
+        && let Some(profile) = profile
+        && profile.name != *name
+    {
+        commands.push(Command::Rename { name: name.clone() });
+    }
+
+    if let Some(labels) = &options.labels {
+        let has_changed = match profile {
+            Some(profile) => profile.labels != *labels,
+            None => !labels.is_empty(),
+        };
+        if has_changed {
+            commands.push(Command::SetLabels { labels: labels.clone() });
+        }
+    }
+
+    let stored_programs = profile.and_then(|profile| profile.programs);
+    if let Some(programs) = options.programs
+        && stored_programs != Some(programs)
+    {
+        commands.push(Command::SetPrograms { programs });
+    }
+
     let stored_portable = profile.and_then(|profile| profile.whereabouts.portable);
-    let portable = options.portable.filter(|portable| stored_portable != Some(*portable));
-    [
-        name.map(|name| Command::Rename { name }),
-        labels.map(|labels| Command::SetLabels { labels }),
-        programs.map(|programs| Command::SetPrograms { programs }),
-        portable.map(|portable| Command::SetPortable { portable: Some(portable) }),
-    ]
-    .into_iter()
-    .flatten()
-    .collect()
+    if options.portable.is_some() && options.portable != stored_portable {
+        commands.push(Command::SetPortable { portable: options.portable });
+    }
+
+    commands
 }

@@ -1,4 +1,8 @@
-//! Pending route requests of callers.
+//! Callers that wait for the route to an agent.
+//!
+//! A route is the node and the instance behind an agent's name. While an agent starts or moves, a
+//! caller finds no route, or only the route that has just failed. The event loop keeps its request
+//! here until a better route appears, or until it is clear that none will.
 
 use std::collections::BTreeMap;
 
@@ -11,6 +15,7 @@ use crate::rpc::{PreviousAttempt, RouteError, RouteRequest};
 #[derive(Debug, Default)]
 pub(super) struct RouteRequests {
     waiting: BTreeMap<Name, Vec<RouteRequest>>,
+    /// Total number of requests in `waiting`.
     len: usize,
 }
 
@@ -35,6 +40,7 @@ impl RouteRequests {
         if self.len >= Self::CAPACITY {
             return request.answer(Err(RouteError::Busy));
         }
+
         self.len += 1;
         self.waiting.entry(request.name.clone()).or_default().push(request);
     }
@@ -43,6 +49,7 @@ impl RouteRequests {
     pub(super) fn on_route(&mut self, name: &Name, route: Route, reachable: bool) {
         let Some(requests) = self.waiting.remove(name) else { return };
         self.len -= requests.len();
+
         for request in requests {
             if is_useful(route, request.after, reachable) {
                 request.answer(Ok(route));
@@ -56,6 +63,7 @@ impl RouteRequests {
     pub(super) fn fail(&mut self, name: &Name, reason: RouteError) {
         let requests = self.waiting.remove(name).unwrap_or_default();
         self.len -= requests.len();
+
         for request in requests {
             request.answer(Err(reason));
         }
@@ -64,19 +72,18 @@ impl RouteRequests {
     /// Answers the requests that waited for a connection to `peer`.
     pub(super) fn on_connected(&mut self, peer: NodeId) {
         for requests in self.waiting.values_mut() {
-            let count_before = requests.len();
-            let (resolved_requests, remaining_requests) = std::mem::take(requests).into_iter().partition(
-                |request| matches!(request.after, PreviousAttempt::NotConnected(tried_route) if tried_route.node == peer),
-            );
-            *requests = remaining_requests;
-            self.len -= count_before - requests.len();
-            let resolved_requests: Vec<RouteRequest> = resolved_requests;
-            for request in resolved_requests {
-                if let PreviousAttempt::NotConnected(route) = request.after {
+            for request in std::mem::take(requests) {
+                if let PreviousAttempt::NotConnected(route) = request.after
+                    && route.node == peer
+                {
+                    self.len -= 1;
                     request.answer(Ok(route));
+                } else {
+                    requests.push(request);
                 }
             }
         }
+
         self.waiting.retain(|_, requests| !requests.is_empty());
     }
 
@@ -85,6 +92,7 @@ impl RouteRequests {
         for requests in self.waiting.values_mut() {
             requests.retain(|request| !request.reply.is_closed());
         }
+
         self.waiting.retain(|_, requests| !requests.is_empty());
         self.len = self.waiting.values().map(Vec::len).sum();
     }
@@ -93,12 +101,16 @@ impl RouteRequests {
 /// Returns `true` if `route` is worth an attempt after the caller's previous one. `reachable`
 /// states whether the route's node is connected, or is this node.
 pub(super) fn is_useful(route: Route, after: PreviousAttempt, reachable: bool) -> bool {
-    route.epoch != Epoch(0)
-        && match after {
-            PreviousAttempt::Nothing => true,
-            PreviousAttempt::NotHere(tried) => route != tried,
-            PreviousAttempt::NotConnected(tried) => route != tried || reachable,
-        }
+    // Epoch 0 marks a name without an instance of an agent behind it.
+    if route.epoch == Epoch(0) {
+        return false;
+    }
+
+    match after {
+        PreviousAttempt::Nothing => true,
+        PreviousAttempt::NotHere(tried) => route != tried,
+        PreviousAttempt::NotConnected(tried) => route != tried || reachable,
+    }
 }
 
 /// Returns `true` if the agent should run, now or after a restart.

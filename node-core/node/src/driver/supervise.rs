@@ -1,4 +1,8 @@
 //! Supervision of the event loop, and cleanup after its end.
+//!
+//! However the loop ends, even by a panic, the agents are stopped and the sockets and stores are
+//! closed (D4). Only then is the data folder unlocked and the end reported, so that another node
+//! can start in the same folder at once.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -42,7 +46,8 @@ pub enum StopCause {
     /// A component ended unexpectedly: restart the node.
     #[error("the {part} ended unexpectedly")]
     Ended { part: InputSource },
-    /// The event loop or a task without a restart panicked: restart the node, and report the message.
+    /// The event loop panicked, or a task that cannot be restarted: restart the node, and report
+    /// the message.
     #[error("internal error: {message}")]
     Broken {
         /// Panic message.
@@ -54,8 +59,10 @@ pub enum StopCause {
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Driver {
-    /// Spawns the root task of the node, which owns all other tasks. It has no handle: the node leaves
-    /// gracefully after its last `NodeHandle` is dropped. `stopped` gets the cause after the cleanup.
+    /// Spawns the root task of the node, which owns all other tasks.
+    ///
+    /// The task has no handle, because the node leaves gracefully after its last `NodeHandle` is
+    /// dropped. `stopped` receives the cause after the cleanup.
     pub(crate) fn spawn(
         self,
         inputs: DriverInputs,
@@ -66,6 +73,7 @@ impl Driver {
         drop(tokio::spawn(async move {
             let cause = Box::pin(supervise(self, inputs, commands)).await;
             drop(lock);
+
             tracing::info!(%cause, "node stopped");
             stopped.send_replace(Some(Arc::new(cause)));
         }));
@@ -75,12 +83,16 @@ impl Driver {
 /// Runs the event loop until its end, then cleans up.
 async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Command>) -> StopCause {
     let result = catch_panic("event loop", driver.run(inputs, commands)).await;
+
+    // Close the ports at which this node serves agents.
     driver.listeners.set(BTreeMap::new()).await;
     driver.container_listeners.set(BTreeMap::new()).await;
     driver.lan_services.set(Entrance::default()).await;
+
     let NodeParts { net, store, host, rpc, consensus, supervisor, tasks, monitor, .. } =
         driver.parts.clone();
     drop(driver);
+
     let cause = result.unwrap_or_else(|panic| StopCause::Broken { message: panic.message });
     match &cause {
         StopCause::Broken { message } => tracing::error!(message, "node is broken"),
@@ -88,26 +100,33 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
         StopCause::Disk => tracing::error!("the disk rejected writes for too long"),
         StopCause::Asked { .. } | StopCause::DuplicateIdentity { .. } | StopCause::Killed => {}
     }
+
     let book = net.address_book();
     if cause == StopCause::Killed {
+        // A killed node falls silent at once, as in a crash.
         net.stop().await;
         host.stop_all(Instant::now()).await;
     } else {
+        // The networks stay up until the agents have ended.
         host.stop_all(Instant::now() + STOP_TIMEOUT).await;
         net.stop().await;
     }
     supervisor.shutdown().await;
+
     // The logs are closed only now, because agents write lines until they have stopped. The join
     // fails only if the runtime shuts down or the closing panics.
-    let _join_result = spawn_blocking(move || host.logs().close()).await;
+    let _ = spawn_blocking(move || host.logs().close()).await;
+
     consensus.close().await;
     rpc.fail_pending();
     rpc.shutdown().await;
     tasks.shutdown().await;
+
     if cause != StopCause::Killed {
-        let _join_result = spawn_blocking(move || monitor.close()).await;
+        let _ = spawn_blocking(move || monitor.close()).await;
         store.save_addresses(adapters::to_store(book)).await;
     }
     store.close().await;
+
     cause
 }

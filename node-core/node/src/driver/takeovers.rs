@@ -1,4 +1,7 @@
-//! Cache of the nodes that would take over the agents, which is too costly to compute for each view.
+//! Cache of the nodes that would take over the agents.
+//!
+//! The view of each agent shows where it would start if its node were lost. That is too costly to
+//! compute for each view, so the result is kept until an important input changes or it expires.
 
 use std::{
     collections::BTreeMap,
@@ -17,6 +20,7 @@ use tokio::time::Instant;
 /// Latest result of [`Node::takeovers`].
 #[derive(Debug, Default)]
 pub(super) struct TakeoverCache {
+    /// Node that would take over each agent.
     targets: BTreeMap<Name, NodeId>,
     /// Hash of the inputs of `targets`, and the end of their validity.
     basis: Option<(u64, Instant)>,
@@ -32,11 +36,16 @@ impl TakeoverCache {
     pub(super) fn fill(&mut self, node: &Node, nodes: &[NodeView], agents: &mut [AgentView]) {
         let hash = hash_inputs(nodes, agents);
         let now = Instant::now();
-        if self.basis.is_none_or(|(known_hash, until)| known_hash != hash || until <= now) {
+
+        let is_valid =
+            self.basis.is_some_and(|(known_hash, until)| known_hash == hash && now < until);
+        if !is_valid {
             self.targets = node.takeovers();
+
             let lifetime = Self::MIN_LIFETIME.max(now.elapsed() * Self::LIFETIME_PER_COST);
             self.basis = Some((hash, now + lifetime));
         }
+
         for agent in agents {
             agent.takeover =
                 self.targets.get(&agent.id).map(|to| node.takeover_view(&agent.id, *to));
@@ -48,13 +57,22 @@ impl TakeoverCache {
 /// the nodes.
 fn hash_inputs(nodes: &[NodeView], agents: &[AgentView]) -> u64 {
     let mut hasher = DefaultHasher::new();
+
     for node in nodes {
-        (node.id, discriminant(&node.state), node.scheduling.is_some(), &node.labels)
-            .hash(&mut hasher);
+        node.id.hash(&mut hasher);
+        discriminant(&node.state).hash(&mut hasher);
+        node.scheduling.is_some().hash(&mut hasher);
+        node.labels.hash(&mut hasher);
     }
+
     for agent in agents {
         let has_copy = agent.data.as_ref().is_some_and(|data| !data.nodes.is_empty());
-        (agent.id.as_str(), agent.node, agent.pin, agent.should_run, has_copy).hash(&mut hasher);
+        agent.id.as_str().hash(&mut hasher);
+        agent.node.hash(&mut hasher);
+        agent.pin.hash(&mut hasher);
+        agent.should_run.hash(&mut hasher);
+        has_copy.hash(&mut hasher);
     }
+
     hasher.finish()
 }

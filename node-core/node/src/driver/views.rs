@@ -1,8 +1,12 @@
 //! Snapshots of the node for user interfaces, refreshed on demand and at a limited rate.
+//!
+//! Building these *views* takes time of the event loop. The loop therefore only notes the extent of
+//! each change, and the views are rebuilt when somebody asks for them or subscribes to them. They
+//! also get facts that the node's state machine lacks, such as traffic and open questions.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_cluster_logic::{cluster_state::ClusterState, questions::OpenQuestionView};
+use covey_cluster_logic::questions::OpenQuestionView;
 use covey_node_logic::{
     Node,
     node::{AgentView, StatusView},
@@ -29,21 +33,32 @@ pub(super) enum ViewChange {
     State,
 }
 
+/// Counters at one moment; two samples yield rates.
+#[derive(Debug)]
+struct CounterSample {
+    at: Instant,
+    /// Number of calls that the agents of this node have handled.
+    handled: u64,
+    messages: MessageCounts,
+}
+
 /// Creates and publishes the views.
 #[derive(Debug)]
 pub(crate) struct ViewPublisher {
     views: watch::Sender<Arc<Views>>,
     /// Number of the latest name change.
     names: watch::Sender<u64>,
+    /// Most recent events, oldest first.
     events: BTreeMap<Stamp, Arc<EventRecord>>,
+    /// Rates of the messages to and from each peer.
     traffic: Vec<TrafficView>,
     /// Load of the services that had traffic in the last minute.
     loads: BTreeMap<Name, AgentLoad>,
     /// Number of tools of each MCP server.
     tools: BTreeMap<Name, u32>,
-    /// Time of the last `update_counts`, with the number of handled calls and the message counts at
-    /// that time.
-    counts: (Instant, u64, MessageCounts),
+    /// Counters at the last `update_counts`.
+    last_sample: CounterSample,
+    /// Largest change since the last refresh.
     change: ViewChange,
     takeovers: TakeoverCache,
     /// Source of the questions to people.
@@ -83,16 +98,22 @@ impl ViewPublisher {
             traffic: Vec::new(),
             loads: BTreeMap::new(),
             tools: BTreeMap::new(),
-            counts: (Instant::now(), 0, MessageCounts::new()),
+            last_sample: CounterSample {
+                at: Instant::now(),
+                handled: 0,
+                messages: MessageCounts::new(),
+            },
             change: ViewChange::State,
             takeovers: TakeoverCache::default(),
             consensus,
             refreshed_at: Instant::now(),
             cost: Duration::ZERO,
         };
+
         for event in events {
             views.add_event(event);
         }
+
         views.current_views(node);
         views
     }
@@ -117,22 +138,26 @@ impl ViewPublisher {
         self.change = self.change.max(change);
     }
 
-    /// Returns the status of the node and its cluster, with the questions, which only the shell knows.
+    /// Returns the status of the node and its cluster, and adds the open questions.
     fn status(&self, node: &Node) -> StatusView {
         let mut status = node.status();
         status.questions = self.open_questions(&status);
         status
     }
 
-    /// Returns the agents with their traffic, which only the shell knows.
+    /// Returns the views of the agents, and adds their traffic.
     fn agents(&self, node: &Node) -> Vec<AgentView> {
         let mut agents = node.agents();
         for agent in &mut agents {
-            let tools = self.tools.get(agent.replica_of.as_ref().unwrap_or(&agent.id)).copied();
+            let server = agent.replica_of.as_ref().unwrap_or(&agent.id);
+            let tools = self.tools.get(server).copied();
             let load = self.loads.get(&agent.id).copied().unwrap_or_default();
             agent.traffic = load.view(agent.kind, tools);
-            if let Some((traffic, spec)) = agent.traffic.as_mut().zip(node.spec(&agent.id)) {
-                traffic.is_partial = spec.compose_project().is_some();
+
+            if let Some(traffic) = &mut agent.traffic
+                && let Some(spec) = node.spec(&agent.id)
+            {
+                traffic.is_partial = spec.compose_project().is_some() || spec.runtime.has_standalone_bindings();
             }
         }
         agents
@@ -154,12 +179,16 @@ impl ViewPublisher {
     /// Returns the open questions that the user of this node may answer.
     fn open_questions(&self, status: &StatusView) -> Vec<OpenQuestionView> {
         let Some(group) = self.consensus.group() else { return Vec::new() };
-        let questions = |state: &ClusterState| {
-            let open = state.questions().iter_open();
-            let answerable = open.filter(|question| question.plan.is_for(status.node, status.role));
-            answerable.map(OpenQuestionView::from).collect()
-        };
-        group.read_local(questions).0
+
+        let (questions, _) = group.read_local(|state| {
+            state
+                .questions()
+                .iter_open()
+                .filter(|question| question.plan.is_for(status.node, status.role))
+                .map(OpenQuestionView::from)
+                .collect()
+        });
+        questions
     }
 
     /// Adds an event to the views.
@@ -173,32 +202,28 @@ impl ViewPublisher {
     /// Updates the message counters, about once a second. Returns the calls per second that were
     /// answered here since the last update.
     pub(super) fn update_counts(&mut self, handled: u64, counts: MessageCounts) -> u32 {
-        let now = Instant::now();
-        let (since, handled_before, before) =
-            std::mem::replace(&mut self.counts, (now, handled, counts));
-        let (_, _, counts) = &self.counts;
-        let elapsed_ms = now.duration_since(since).as_millis().max(1);
-        let per_s = |count: u64, before: u64| {
-            let increase = u128::from(count.saturating_sub(before));
-            u32::try_from(increase * 1_000 / elapsed_ms).unwrap_or(u32::MAX)
-        };
-        let traffic: Vec<TrafficView> = counts
-            .iter()
-            .map(|(peer, (sent, received))| {
-                let before = before.get(peer).copied().unwrap_or_default();
-                TrafficView {
-                    id: *peer,
-                    sent_per_s: per_s(*sent, before.0),
-                    received_per_s: per_s(*received, before.1),
-                }
-            })
-            .filter(|traffic| traffic.sent_per_s > 0 || traffic.received_per_s > 0)
-            .collect();
+        let sample = CounterSample { at: Instant::now(), handled, messages: counts };
+        let before = std::mem::replace(&mut self.last_sample, sample);
+        let elapsed = self.last_sample.at.duration_since(before.at);
+
+        let mut traffic = Vec::new();
+        for (&peer, &(sent, received)) in &self.last_sample.messages {
+            let (sent_before, received_before) =
+                before.messages.get(&peer).copied().unwrap_or_default();
+            let sent_per_s = per_second(sent_before, sent, elapsed);
+            let received_per_s = per_second(received_before, received, elapsed);
+
+            if sent_per_s > 0 || received_per_s > 0 {
+                traffic.push(TrafficView { id: peer, sent_per_s, received_per_s });
+            }
+        }
+
         if traffic != self.traffic {
             self.traffic = traffic;
             self.changed(ViewChange::Metrics);
         }
-        per_s(handled, handled_before)
+
+        per_second(before.handled, handled, elapsed)
     }
 
     /// Returns the time of the next refresh; `None` without subscribers or changes.
@@ -206,6 +231,7 @@ impl ViewPublisher {
         if self.views.receiver_count() == 0 {
             return None;
         }
+
         let min_interval = match self.change {
             ViewChange::Nothing => return None,
             ViewChange::Metrics => Self::METRICS_INTERVAL,
@@ -217,9 +243,8 @@ impl ViewPublisher {
     /// Refreshes the views if they have subscribers and a refresh is cheap, so that a requester
     /// sees the change by the time the response arrives.
     pub(super) fn refresh(&mut self, node: &Node) {
-        if self.views.receiver_count() > 0
-            && self.refreshed_at.elapsed() >= self.cost * Self::TIME_SHARE_DIVISOR
-        {
+        let has_subscribers = self.views.receiver_count() > 0;
+        if has_subscribers && self.refreshed_at.elapsed() >= self.cost * Self::TIME_SHARE_DIVISOR {
             self.current_views(node);
         }
     }
@@ -229,10 +254,12 @@ impl ViewPublisher {
         if self.change == ViewChange::Nothing {
             return Arc::clone(&self.views.borrow());
         }
+
         let started_at = Instant::now();
         let nodes = node.nodes();
         let mut agents = self.agents(node);
         self.takeovers.fill(node, &nodes, &mut agents);
+
         let views = Arc::new(Views {
             status: self.status(node),
             nodes,
@@ -241,10 +268,18 @@ impl ViewPublisher {
             events: self.events.values().cloned().collect(),
             traffic: self.traffic.clone(),
         });
-        drop(self.views.send_replace(Arc::clone(&views)));
+        self.views.send_replace(Arc::clone(&views));
+
         self.change = ViewChange::Nothing;
         self.refreshed_at = Instant::now();
         self.cost = self.refreshed_at.duration_since(started_at);
         views
     }
+}
+
+/// Returns the rate of a counter that has grown from `before` to `after` within `elapsed`.
+fn per_second(before: u64, after: u64, elapsed: Duration) -> u32 {
+    let increase = u128::from(after.saturating_sub(before));
+    let elapsed_ms = elapsed.as_millis().max(1);
+    u32::try_from(increase * 1_000 / elapsed_ms).unwrap_or(u32::MAX)
 }

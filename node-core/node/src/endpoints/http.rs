@@ -1,5 +1,9 @@
 //! HTTP and WebSocket endpoint on loopback, for browsers and the command line.
 //!
+//! One port serves the panel, the commands and subscriptions under `/api`, and, through the
+//! gateway, the agents at `NAME.localhost`. The command line finds the port and the access token in
+//! the *endpoint file* of the data folder.
+//!
 //! A foreign web page cannot control the node: the page knows no token, its `Origin` is rejected,
 //! and DNS rebinding fails at the `Host` check.
 
@@ -59,7 +63,7 @@ use crate::{
 /// third.
 pub const MAX_BODY_LEN: usize = 2 << 20;
 
-/// Ports to try in order if there is no persistent port; those of the local network are skipped.
+/// Ports to try in order if there is no persistent port, except those that Covey uses on the LAN.
 /// The range begins after the default ports of the lobby and the fabric.
 const PORTS: RangeInclusive<u16> = 4702..=4799;
 
@@ -81,12 +85,19 @@ struct HttpState {
     control: Control,
     token: Arc<CurrentToken>,
     address: SocketAddr,
+    /// Becomes `true` when the endpoint closes.
     close: watch::Receiver<bool>,
     logins: LoginCodes,
     mcp_calls: OpenMcpCalls,
     /// Owner of the connection tasks. They outlive the node, so that a client that stops the node
     /// still gets its response.
     connections: TaskSet,
+}
+
+/// Handlers between which `route_request` chooses.
+struct RequestTargets {
+    gateway: Gateway,
+    routes: TowerToHyperService<Router>,
 }
 
 type HttpContext = State<Arc<HttpState>>;
@@ -96,8 +107,8 @@ impl HttpState {
     fn closed(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut close = self.close.clone();
         async move {
-            // An error means that the endpoint was dropped.
-            let _dropped = close.wait_for(|close| *close).await.is_err();
+            // An error means that the endpoint was dropped, which closes it too.
+            let _ = close.wait_for(|close| *close).await;
         }
     }
 
@@ -121,8 +132,8 @@ impl HttpEndpoint {
     ///
     /// # Errors
     ///
-    /// [`HttpEndpointError::NotLoopback`] for an address that other machines can reach, otherwise I/O
-    /// errors.
+    /// [`HttpEndpointError::NotLoopback`] for an address that other machines can reach, otherwise
+    /// I/O errors.
     #[expect(clippy::unused_async, reason = "binding and spawning need a runtime")]
     pub async fn open(
         control: Control,
@@ -132,9 +143,11 @@ impl HttpEndpoint {
         if !address.ip().is_loopback() {
             return Err(HttpEndpointError::NotLoopback { address });
         }
+
         let to_listen_error = |source| HttpEndpointError::Listen { address, source };
         let listener = LoopbackListener::bind(address).map_err(to_listen_error)?;
         let address = listener.local_addr().map_err(to_listen_error)?;
+
         let (close, close_receiver) = watch::channel(false);
         let token = Arc::new(CurrentToken::new(token, address));
         *control.token.lock() = Some(Arc::clone(&token));
@@ -148,13 +161,16 @@ impl HttpEndpoint {
             mcp_calls: OpenMcpCalls::default(),
             connections: TaskSet::default(),
         };
+
         let gateway = state.gateway.clone();
         gateway.set_endpoint_port(address.port());
         let supervisor = state.control.node.parts.supervisor.clone();
         let https = &state.control.node.parts.https;
         let panel_offer = https.offer_panel(devices::router(state.control.clone()));
+
         let http_server = serve(listener, Arc::new(state));
         let servers = async move {
+            // The panel is offered to paired devices for as long as this task runs.
             let _panel_offer = panel_offer;
             tokio::select! {
                 () = http_server => {}
@@ -162,12 +178,13 @@ impl HttpEndpoint {
             }
         };
         let task = Task::spawn(supervisor.critical("HTTP endpoint", servers));
+
         Ok(Self { address, token, close, task })
     }
 
-    /// Opens the endpoint of the data folder `data_dir` with the folder's persistent token, and writes
-    /// the endpoint file. Port 0 selects the folder's persistent port, or else a free port, which
-    /// becomes persistent.
+    /// Opens the endpoint of the data folder `data_dir` with the folder's persistent token, and
+    /// writes the endpoint file. Port 0 selects the folder's persistent port, or else a free port,
+    /// which becomes persistent.
     ///
     /// # Errors
     ///
@@ -181,30 +198,25 @@ impl HttpEndpoint {
             Some((persisted, token)) => (Some(persisted), token),
             None => (None, Token::new(entropy::bytes()?)),
         };
-        let ports: Vec<u16> = match address.port() {
-            0 => {
-                let fallback_ports = PORTS.filter(|port| ![Port::LAN, Port::HTTPS].contains(port));
-                persisted
-                    .iter()
-                    .map(|persisted| persisted.port)
-                    .chain(fallback_ports)
-                    .chain([0])
-                    .collect()
-            }
+
+        let ports = match address.port() {
+            0 => candidate_ports(persisted.as_ref()),
             port => vec![port],
         };
-        let open = |address| Self::open(control.clone(), address, token);
-        let endpoint = first_available(address, &ports, open).await?;
+        let endpoint =
+            first_available(address, &ports, |address| Self::open(control.clone(), address, token))
+                .await?;
         endpoint.token.store_in(data_dir);
-        let to_write_error = |source| HttpEndpointError::Write { source };
+
         let current = PersistedEndpoint::new(endpoint.address.port(), token);
-        let write_result =
-            if persisted.as_ref() == Some(&current) { Ok(()) } else { current.write(data_dir) };
+        let is_unchanged = persisted.as_ref() == Some(&current);
+        let write_result = if is_unchanged { Ok(()) } else { current.write(data_dir) };
+
         match write_result.and_then(|()| endpoint.endpoint().write_to(data_dir)) {
             Ok(endpoint_file) => Ok((endpoint, endpoint_file)),
             Err(source) => {
                 endpoint.close().await;
-                Err(to_write_error(source))
+                Err(HttpEndpointError::Write { source })
             }
         }
     }
@@ -231,6 +243,7 @@ impl HttpEndpoint {
     /// requests.
     pub async fn close(self) {
         self.close.send_replace(true);
+
         let mut task = self.task;
         if tokio::time::timeout(CLOSE_TIMEOUT, &mut task).await.is_err() {
             task.abort();
@@ -255,6 +268,24 @@ pub enum HttpEndpointError {
     Entropy(#[from] EntropyError),
 }
 
+/// Returns the ports to try if none was requested: the persistent port, then the usual range, and
+/// finally 0, which lets the system choose.
+fn candidate_ports(persisted: Option<&PersistedEndpoint>) -> Vec<u16> {
+    let mut ports = Vec::new();
+    if let Some(persisted) = persisted {
+        ports.push(persisted.port);
+    }
+    ports.extend(PORTS.filter(|&port| port != Port::LAN && port != Port::HTTPS));
+    ports.push(0);
+    ports
+}
+
+/// Returns `true` if another port may work after this error of binding.
+fn is_port_taken(error: &io::Error) -> bool {
+    // Windows denies access to ports that are reserved, or held exclusively.
+    matches!(error.kind(), io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied)
+}
+
 /// Calls `open` with each of `ports` in turn, and returns the first result other than "in use" or
 /// "denied".
 async fn first_available<T, F>(
@@ -269,34 +300,31 @@ where
     for port in ports {
         address.set_port(*port);
         match open(address).await {
-            // Windows denies access to ports that are reserved, or held exclusively.
-            Err(HttpEndpointError::Listen { source, .. })
-                if matches!(
-                    source.kind(),
-                    io::ErrorKind::AddrInUse | io::ErrorKind::PermissionDenied
-                ) =>
-            {
+            Err(HttpEndpointError::Listen { source, .. }) if is_port_taken(&source) => {
                 last_error = source;
             }
             result => return result,
         }
     }
+
     Err(HttpEndpointError::Listen { address, source: last_error })
 }
 
+/// Builds the routes of the endpoint. A `route_layer` guards only the routes that precede it.
 fn router(shared: Arc<HttpState>) -> Router {
-    let require_token = middleware::from_fn_with_state(Arc::clone(&shared), auth::token);
     let metrics = Router::new()
         .route("/metrics", get(prometheus))
         .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::metrics_token));
+
     let for_programs_too = Router::new()
         .route("/command/{name}", post(command))
         .route("/content/tree", post(content::put))
         .route("/content/tree/{id}", get(content::get))
         .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::any_token));
+
     let api = Router::new()
         .route("/login/{code}", post(login::add))
-        .route_layer(require_token)
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::token))
         .merge(for_programs_too)
         // These handlers check the token themselves, because a browser cannot set the headers of a
         // WebSocket request.
@@ -305,6 +333,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/mcp", get(mcp::open))
         .route("/proof/{nonce}", get(proof))
         .route("/{*rest}", any(no_such_route));
+
     Router::new()
         .nest("/api", api)
         .merge(metrics)
@@ -319,47 +348,59 @@ fn router(shared: Arc<HttpState>) -> Router {
         .with_state(shared)
 }
 
+/// Accepts connections until the endpoint closes.
 async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
     let closed = shared.closed();
+
     // Without `TCP_NODELAY`, each part of a streamed response would wait for the acknowledgement of
     // the previous part.
     let listener = listener.tap_io(|stream| {
-        let _gone_already = stream.set_nodelay(true);
+        // This fails only if the client is gone already.
+        let _ = stream.set_nodelay(true);
     });
+
     let connections = shared.connections.clone();
     let rules = shared.gateway.endpoint_rules(gateway::ClientLimits::LOOPBACK);
-    let targets = Arc::new((shared.gateway.clone(), TowerToHyperService::new(router(shared))));
+    let targets = Arc::new(RequestTargets {
+        gateway: shared.gateway.clone(),
+        routes: TowerToHyperService::new(router(shared)),
+    });
+
     let handle = move |request, client: Arc<Downstream>| {
         let targets = Arc::clone(&targets);
-        async move { route_request(&targets.0, &targets.1, request, &client).await }
+        async move { route_request(&targets.gateway, &targets.routes, request, &client).await }
     };
     gateway::serve(listener, &connections, rules, closed, handle).await;
 }
 
-/// Passes requests for `NAME.localhost` and for the host names of agents on to the agent, which has
-/// a separate origin, those for models to the gateway, and all others to the routes of this endpoint.
+/// Passes a request on to an agent, to the models, or to the routes of this endpoint.
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
     mut request: Request,
     client: &Downstream,
 ) -> Response {
+    // An agent is addressed as `NAME.localhost` or by a host name of its own, so that its pages
+    // have another origin than the panel.
     let host = auth::single_header(request.headers(), &header::HOST).unwrap_or_default();
-    let agent = match agent_of(host) {
-        Some(labels) => Some(gateway.agent_at(labels).await),
-        None => gateway.owner_of(host).map(Some),
+    let agent = if let Some(labels) = agent_of(host) {
+        let Some(agent) = gateway.agent_at(labels).await else {
+            return (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response();
+        };
+        Some(agent)
+    } else {
+        gateway.owner_of(host)
     };
-    match agent {
-        None if is_local_model_request(&request) => {
-            Box::pin(gateway.serve_model_client(request, client, ClientSource::Computer)).await
-        }
-        None => {
-            request.extensions_mut().insert(login::ClientSocket(client.peer));
-            Box::pin(routes.call(request)).await.into_response()
-        }
-        Some(Some(agent)) => gateway.serve(&agent, request, client).await,
-        Some(None) => (StatusCode::NOT_FOUND, "No agent can have this name.\n").into_response(),
+    if let Some(agent) = agent {
+        return gateway.serve(&agent, request, client).await;
     }
+
+    if is_local_model_request(&request) {
+        return Box::pin(gateway.serve_model_client(request, client, ClientSource::Computer)).await;
+    }
+
+    request.extensions_mut().insert(login::ClientSocket(client.peer));
+    Box::pin(routes.call(request)).await.into_response()
 }
 
 async fn command(
@@ -379,8 +420,12 @@ fn parse_arguments(body: Result<Bytes, BytesRejection>) -> ApiResult<Value> {
             ErrorCode::BadArguments { reason: rejection.body_text() }
         }
     })?;
-    let arguments = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(&body) };
-    arguments.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
+    if body.is_empty() {
+        return Ok(Value::Null);
+    }
+
+    serde_json::from_slice(&body)
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
 }
 
 /// Serves the metrics of the cluster in the text format of Prometheus, version 0.0.4.
@@ -394,9 +439,12 @@ async fn prometheus(State(shared): HttpContext) -> ApiResult<Response> {
 
 /// Proves that this node wrote the endpoint file, before a client reveals the token.
 async fn proof(State(shared): HttpContext, Path(nonce): Path<String>) -> ApiResult<String> {
-    let invalid_nonce =
-        || ErrorCode::BadArguments { reason: "a nonce has 64 hexadecimal digits".to_owned() };
-    Ok(shared.token.get().proof(&unhex(&nonce).ok_or_else(invalid_nonce)?, shared.address.port()))
+    let Some(nonce) = unhex::<32>(&nonce) else {
+        let reason = "a nonce has 64 hexadecimal digits".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    };
+
+    Ok(shared.token.get().proof(&nonce, shared.address.port()))
 }
 
 async fn no_such_route() -> ApiError {

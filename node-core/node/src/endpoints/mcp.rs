@@ -1,9 +1,11 @@
-//! The cluster as one MCP server, for assistants on this computer: the tools, resources and prompts of
-//! MCP servers, and tools of Covey itself, as far as the scope of the assistant has them.
+//! The cluster as one Model Context Protocol (MCP) server, for AI assistants on this computer.
 //!
-//! The name of each tool and prompt begins with the name of its agent, unless the scope has a single
-//! server. List requests are served from memory, so they never wait for a server. The transports are
-//! in `http/mcp.rs`.
+//! The server combines the tools, resources and prompts of all agents that are MCP servers with
+//! tools of Covey itself. Each assistant sees only the part that its *scope* grants.
+//!
+//! The name of each tool and prompt begins with the name of its agent, unless the scope has a
+//! single server. List requests are served from memory, so they never wait for a server. The
+//! transports are in `http/mcp.rs`.
 
 mod advice;
 mod audit;
@@ -54,11 +56,12 @@ impl McpMessage {
             let message = "lists of messages are not supported: send each message alone".to_owned();
             return Err(McpError { code: McpError::INVALID_REQUEST, message, data: None });
         }
+
         serde_json::from_slice(text).map_err(|error| McpError::unreadable(&error))
     }
 
-    /// Returns the id of the request that a [`CANCELLED`](Self::CANCELLED) notification with `params`
-    /// names.
+    /// Returns the id of the request that a [`CANCELLED`](Self::CANCELLED) notification with
+    /// `params` names.
     pub fn cancelled(params: &Members) -> Option<&RawValue> {
         params.get("requestId").map(|id| &**id)
     }
@@ -79,8 +82,10 @@ pub fn answer(id: Box<RawValue>, result: McpResult) -> String {
 
 /// Returns the string parameter `name` of a request.
 fn string_param(params: &Members, name: &str) -> Result<String, McpError> {
-    let value = params.get(name).and_then(|value| serde_json::from_str(value.get()).ok());
-    value.ok_or_else(|| McpError::invalid(format!("`{name}` is missing, or no text")))
+    params
+        .get(name)
+        .and_then(|value| serde_json::from_str(value.get()).ok())
+        .ok_or_else(|| McpError::invalid(format!("`{name}` is missing, or no text")))
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
-//! Archive files.
+//! Reads and writes the archives of former clusters.
+//!
+//! A node writes an archive before it leaves its cluster for another one, so that a person can look
+//! at the old state or replay it later. Each archive is one JSON file in a private folder, named
+//! after the time at which the node left.
 
 use std::{
     fs, io,
@@ -81,6 +85,7 @@ impl From<&ClusterState> for ArchivedGroup {
         let settings = cluster_state.settings().values().map(|(target, key, setting)| {
             SettingChange { key: key.clone(), target, value: Some(setting.value.clone()) }
         });
+
         Self {
             revision: cluster_state.revision(),
             settings: settings.collect(),
@@ -129,9 +134,11 @@ impl Archives {
     /// Writes an archive; the file is durable on return.
     pub(crate) fn write(&self, archive: &Archive) -> io::Result<PathBuf> {
         folder::create_private(&self.folder)?;
+
         let path = self.path_of(archive.left);
         let text = serde_json::to_vec_pretty(archive)?;
         volume::replace(&path, &text)?;
+
         Ok(path)
     }
 
@@ -143,15 +150,18 @@ impl Archives {
     pub(crate) fn list(&self) -> Result<Vec<ArchiveRow>, ArchiveError> {
         let to_io_error = |source| ArchiveError::Io { path: self.folder.clone(), source };
         let entries = match fs::read_dir(&self.folder) {
+            // The folder is created with the first archive.
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             entries => entries.map_err(to_io_error)?,
         };
+
         let mut rows = Vec::new();
         for entry in entries {
             let path = entry.map_err(to_io_error)?.path();
             if path.extension().is_none_or(|extension| extension != "json") {
                 continue;
             }
+
             match read(&path) {
                 Ok(archive) => rows.push(ArchiveRow {
                     id: archive.left,
@@ -162,6 +172,7 @@ impl Archives {
                 Err(error) => tracing::warn!(%error, "skipping an unreadable archive"),
             }
         }
+
         rows.sort_by_key(|row| std::cmp::Reverse(row.id));
         Ok(rows)
     }
@@ -172,6 +183,7 @@ impl Archives {
         if !path.exists() {
             return Err(ArchiveError::Missing { id: id.0 });
         }
+
         read(&path)
     }
 
@@ -181,8 +193,8 @@ impl Archives {
 }
 
 fn read(path: &Path) -> Result<Archive, ArchiveError> {
-    let text = fs::read(path);
-    let text = text.map_err(|source| ArchiveError::Io { path: path.to_owned(), source })?;
+    let text =
+        fs::read(path).map_err(|source| ArchiveError::Io { path: path.to_owned(), source })?;
     serde_json::from_slice(&text)
         .map_err(|source| ArchiveError::Malformed { path: path.to_owned(), source })
 }

@@ -1,4 +1,7 @@
 //! Preview of a change of cluster.
+//!
+//! Before a node joins another cluster, a person can see which parts of its state it takes along,
+//! which parts go to an archive, and which stay behind. Making the preview changes nothing.
 
 use covey_node_logic::outbox::ExportedState;
 use serde::{Deserialize, Serialize};
@@ -52,12 +55,12 @@ impl Listed {
     /// Maximum number of listed names, chosen to fit on a screen.
     pub const MAX_NAMES: usize = 50;
 
-    fn from_names(names: impl Iterator<Item = String>) -> Self {
+    fn from_names(names: impl Iterator<Item = impl ToString>) -> Self {
         let mut listed = Self::default();
         for name in names {
             listed.count = listed.count.saturating_add(1);
             if listed.names.len() < Self::MAX_NAMES {
-                listed.names.push(name);
+                listed.names.push(name.to_string());
             }
         }
         listed
@@ -68,30 +71,24 @@ impl JoinPlan {
     /// Creates the plan from the state outside consensus and the state of the Raft group.
     #[must_use]
     pub fn new(state: &ExportedState, group: &ArchivedGroup) -> Self {
+        // Counters and variables exist both inside and outside of consensus.
         let counters = group.counters.iter().chain(&state.counters);
         let variables = group.variables.iter().chain(&state.variables);
-        let list_names =
-            |names: &[covey_types::Name]| Listed::from_names(names.iter().map(ToString::to_string));
+
         Self {
             cluster_name: state.cluster_name.clone(),
             others: state.others,
-            agents: Listed::from_names(state.agents.iter().map(|spec| spec.name.to_string())),
-            locals: list_names(&state.locals),
+            agents: Listed::from_names(state.agents.iter().map(|spec| &spec.name)),
+            locals: Listed::from_names(state.locals.iter()),
             events: state.events,
-            foreign_agents: list_names(&state.foreign_agents),
-            settings: Listed::from_names(
-                group.settings.iter().map(|change| change.key.to_string()),
-            ),
-            locks: Listed::from_names(group.locks.iter().map(|view| view.lock.to_string())),
-            barriers: Listed::from_names(
-                group.barriers.iter().map(|barrier| barrier.name.to_string()),
-            ),
-            counters: Listed::from_names(counters.map(|counter| counter.name.to_string())),
-            variables: Listed::from_names(variables.map(|variable| variable.name.to_string())),
-            decisions: Listed::from_names(
-                group.decisions.iter().map(|decision| decision.question.to_string()),
-            ),
-            secrets: Listed::from_names(state.secrets.iter().map(ToString::to_string)),
+            foreign_agents: Listed::from_names(state.foreign_agents.iter()),
+            settings: Listed::from_names(group.settings.iter().map(|change| &change.key)),
+            locks: Listed::from_names(group.locks.iter().map(|view| &view.lock)),
+            barriers: Listed::from_names(group.barriers.iter().map(|barrier| &barrier.name)),
+            counters: Listed::from_names(counters.map(|counter| &counter.name)),
+            variables: Listed::from_names(variables.map(|variable| &variable.name)),
+            decisions: Listed::from_names(group.decisions.iter().map(|view| &view.question)),
+            secrets: Listed::from_names(state.secrets.iter()),
         }
     }
 }

@@ -17,8 +17,11 @@ impl NodeHandle {
     /// [`AskError::Stopped`].
     pub async fn join_plan(&self) -> Result<JoinPlan, AskError> {
         let state = self.read(Node::exported_state).await?;
-        let group = self.parts.consensus.group();
-        let group = group.map(|group| group.read_local(|state| ArchivedGroup::from(state)).0);
-        Ok(JoinPlan::new(&state, &group.unwrap_or_default()))
+        let Some(group) = self.parts.consensus.group() else {
+            return Ok(JoinPlan::new(&state, &ArchivedGroup::default()));
+        };
+
+        let (archived_group, _) = group.read_local(|cluster| ArchivedGroup::from(cluster));
+        Ok(JoinPlan::new(&state, &archived_group))
     }
 }

@@ -1,4 +1,5 @@
-//! Reset of rate limits.
+//! Resets a rate limit of calls. The reset goes through the Raft log, so that it reaches every
+//! node.
 
 use covey_cluster_logic::{call_limits::RateReset, cluster_state::ApplyResponse};
 use covey_node_logic::Command;
@@ -19,15 +20,21 @@ impl NodeHandle {
     /// See [`ProposeError`].
     pub async fn reset_rate(&self, reset: RateReset) -> Result<(), ProposeError> {
         let RateReset { operation, actor } = reset.clone();
+
         let group = self.primitives().wait_for_group().await?;
         let response = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
         let ApplyResponse::RateReset(number) = response else { return Err(ProposeError::Unknown) };
+
+        // A timeout is ignored, because the reset is committed and will be applied here anyway.
         let local_reset = self.parts.rpc.guard().wait_for_reset(number);
-        // The reset is committed and will be applied here, even after the timeout.
-        drop(timeout(PROPOSE_TIMEOUT, local_reset).await);
-        let events = vec![EventKind::RateReset { operation, actor }];
+        let _ = timeout(PROPOSE_TIMEOUT, local_reset).await;
+
         // The reset stands even if its event cannot be recorded.
-        drop(self.command(self.id, Command::NoteSettings { events }).await);
+        let events = vec![EventKind::RateReset { operation, actor }];
+        if let Err(error) = self.command(self.id, Command::NoteSettings { events }).await {
+            tracing::debug!(%error, "reset of a rate limit was not recorded");
+        }
+
         Ok(())
     }
 }

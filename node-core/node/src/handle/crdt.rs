@@ -1,5 +1,8 @@
-//! Counters and variables of every scope. Combines the scopes `global` and `local`, which need no
-//! majority, with the primitives of the Raft group.
+//! Counters and variables of every scope.
+//!
+//! The *scope* of a value says how it is replicated: `cluster` through the Raft log, `global` as a
+//! CRDT by gossip, and `local` not at all. The last two need no majority and live in the node's own
+//! state machine. `ScopedPrimitives` gives access to both places.
 
 use std::sync::Arc;
 
@@ -103,10 +106,12 @@ impl ScopedPrimitives {
     ) -> Result<Vec<ReplicationScope>, AskError> {
         let is_coordinated =
             self.consensus.group().is_ok_and(|group| is_in_consensus(&group, kind, &name));
+
         let mut scopes = self.requests.read(move |node| scopes(node, kind, &name)).await?;
         if is_coordinated {
             scopes.push(ReplicationScope::Cluster);
         }
+
         Ok(scopes)
     }
 
@@ -117,23 +122,31 @@ impl ScopedPrimitives {
     /// [`AskError::Stopped`].
     pub async fn view_all_scopes(&self) -> Result<CoordinationView, AskError> {
         const MAX_LISTED: usize = Primitives::MAX_LISTED;
-        let read_crdts = |node: &Node| {
-            let counters: Vec<_> = node.crdt_counters().take(MAX_LISTED).collect();
-            let variables = |scope| node.crdt_variables(scope, MAX_LISTED);
-            (counters, [variables(CrdtScope::Global), variables(CrdtScope::Local)].concat())
-        };
-        let (counters, variables) = self.requests.read(read_crdts).await?;
+
+        let (counters, variables) = self
+            .requests
+            .read(|node| {
+                let counters: Vec<_> = node.crdt_counters().take(MAX_LISTED).collect();
+                let mut variables = node.crdt_variables(CrdtScope::Global, MAX_LISTED);
+                variables.extend(node.crdt_variables(CrdtScope::Local, MAX_LISTED));
+                (counters, variables)
+            })
+            .await?;
+
         let mut view = self.consensus.view();
         view.counters.extend(counters);
-        view.variables.extend(variables.iter().map(VariableRow::from_view));
         view.counters.sort_by(|a, b| a.name.cmp(&b.name));
-        view.variables.sort_by(|a, b| a.name.cmp(&b.name));
         view.counters.truncate(MAX_LISTED);
+
+        view.variables.extend(variables.iter().map(VariableRow::from_view));
+        view.variables.sort_by(|a, b| a.name.cmp(&b.name));
         view.variables.truncate(MAX_LISTED);
+
         Ok(view)
     }
 }
 
+/// Returns `true` if the name exists in this node's copy of the Raft state.
 fn is_in_consensus(group: &Arc<RaftGroup>, kind: ScopedValueKind, name: &Name) -> bool {
     let (exists, _) = group.read_local(|state| {
         let state = state.coordination();
@@ -145,12 +158,25 @@ fn is_in_consensus(group: &Arc<RaftGroup>, kind: ScopedValueKind, name: &Name) -
     exists
 }
 
+/// Returns the scopes outside of consensus in which the name exists.
 fn scopes(node: &Node, kind: ScopedValueKind, name: &Name) -> Vec<ReplicationScope> {
-    let variable = |crdt_scope| node.crdt_variable(name, crdt_scope).is_some();
-    let (global, local) = match kind {
-        ScopedValueKind::Counter => (node.crdt_counter(name).is_some(), false),
-        ScopedValueKind::Variable => (variable(CrdtScope::Global), variable(CrdtScope::Local)),
-    };
-    let candidates = [(global, ReplicationScope::Global), (local, ReplicationScope::Local)];
-    candidates.into_iter().filter_map(|(exists, scope)| exists.then_some(scope)).collect()
+    let mut scopes = Vec::new();
+    match kind {
+        // Counters have no local scope.
+        ScopedValueKind::Counter => {
+            if node.crdt_counter(name).is_some() {
+                scopes.push(ReplicationScope::Global);
+            }
+        }
+        ScopedValueKind::Variable => {
+            if node.crdt_variable(name, CrdtScope::Global).is_some() {
+                scopes.push(ReplicationScope::Global);
+            }
+            if node.crdt_variable(name, CrdtScope::Local).is_some() {
+                scopes.push(ReplicationScope::Local);
+            }
+        }
+    }
+
+    scopes
 }

@@ -1,4 +1,7 @@
-//! Jobs of the cluster, as tasks.
+//! Reads the jobs of the cluster.
+//!
+//! A job is one run of a command on one node. The cluster state stores it as a kind of task, so
+//! jobs are submitted and cancelled by the methods in `tasks.rs`.
 
 use std::collections::BTreeSet;
 
@@ -29,13 +32,17 @@ impl TaskClient {
     /// see [`ProposeError`].
     pub async fn job(&self, id: u64) -> Result<JobView, ProposeError> {
         self.wait_until_known(&[id]).await?;
-        let unknown = || ProposeError::Refused(TaskError::UnknownTask { task: id }.into());
-        self.read_tasks(|tasks, clock| tasks.job(id, clock))?.ok_or_else(unknown)
+
+        let view = self.read_tasks(|tasks, clock| tasks.job(id, clock))?;
+        view.ok_or_else(|| ProposeError::Refused(TaskError::UnknownTask { task: id }.into()))
     }
 
-    /// Returns the level of jobs that the program of the job `parent` submits; 0 without `parent`.
+    /// Returns the nesting level of the jobs that the job `parent` submits; 0 without a parent.
     pub(crate) fn job_level(&self, parent: Option<u64>) -> Result<usize, ProposeError> {
-        parent.map_or(Ok(0), |job| self.read_tasks(|tasks, _| tasks.level_within(job)))
+        match parent {
+            Some(job) => self.read_tasks(|tasks, _| tasks.level_within(job)),
+            None => Ok(0),
+        }
     }
 
     /// Returns the finished jobs among `jobs`, each with its view unless it was evicted.
@@ -44,16 +51,21 @@ impl TaskClient {
         jobs: &BTreeSet<u64>,
     ) -> Result<Vec<(u64, Option<JobView>)>, ProposeError> {
         self.read_tasks(|tasks, clock| {
-            // A job that is missing from the state has ended and was evicted, or this node has not
-            // applied its submission yet. `was_accepted` tells the two cases apart.
-            let has_ended =
-                |id: &&u64| tasks.was_accepted(**id) && tasks.get(**id).is_none_or(Task::is_over);
-            jobs.iter().filter(has_ended).map(|id| (*id, tasks.job(*id, clock))).collect()
+            let mut ended = Vec::new();
+            for &id in jobs {
+                // A job that is missing from the state has ended and was evicted, or this node has
+                // not applied its submission yet. `was_accepted` tells the two cases apart.
+                if tasks.was_accepted(id) && tasks.get(id).is_none_or(Task::is_over) {
+                    ended.push((id, tasks.job(id, clock)));
+                }
+            }
+            ended
         })
     }
 
     /// Subscribes to changes of tasks; the channel holds the number of the last change.
     pub(crate) async fn changes(&self) -> Result<watch::Receiver<u64>, ProposeError> {
-        Ok(self.consensus.wait_for_group().await?.follow(StatePart::Tasks))
+        let group = self.consensus.wait_for_group().await?;
+        Ok(group.follow(StatePart::Tasks))
     }
 }

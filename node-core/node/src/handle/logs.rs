@@ -1,6 +1,10 @@
-//! Logs of agents: the latest lines from the agent's node, and all lines from every node.
+//! Reads the logs of agents.
+//!
+//! The latest lines come from the memory of the agent's node. Older lines are spread over the
+//! cluster, because agents move and each node's lines are copied to another node, so a full read
+//! asks all live nodes and merges their responses.
 
-use std::{iter, time::Duration};
+use std::time::Duration;
 
 use covey_types::{
     Name, NodeId,
@@ -51,39 +55,53 @@ impl NodeHandle {
         filter: &LogFilter,
     ) -> Result<(Vec<LogLine>, Vec<NodeId>), AgentCallError> {
         let nodes = self.live_nodes();
-        let read = |node: &NodeId| {
+        let responses = join_all(nodes.iter().map(|node: &NodeId| {
             self.parts.rpc.logs(*node, name, lines, Some(filter), Self::COLLECT_TIMEOUT)
-        };
-        let responses = join_all(nodes.iter().map(read)).await;
-        let is_refused =
-            responses.iter().any(|response| matches!(response, Err(AgentCallError::Refused)));
-        let silent = nodes.iter().zip(&responses).filter(|(_, response)| response.is_err());
-        let silent = silent.map(|(node, _)| *node).collect();
+        }))
+        .await;
+
+        let mut all_lines = Vec::new();
+        let mut silent = Vec::new();
+        let mut is_refused = false;
+        for (node, response) in nodes.iter().zip(responses) {
+            match response {
+                Ok(node_lines) => all_lines.extend(node_lines),
+                Err(error) => {
+                    is_refused |= matches!(error, AgentCallError::Refused);
+                    silent.push(*node);
+                }
+            }
+        }
+
         let max_lines = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
-        let newest_lines = filter.newest(responses.into_iter().flatten().flatten(), max_lines);
-        // Fails if the agent is unknown, which tells an unknown agent from an empty log.
+        let newest_lines = filter.newest(all_lines, max_lines);
         if newest_lines.is_empty() {
+            // This call fails for an unknown agent, which must not look like an empty log.
             self.last_node_of(name).await?;
             if is_refused {
                 return Err(AgentCallError::Refused);
             }
         }
+
         Ok((newest_lines, silent))
     }
 
     /// Returns this node and the other live members.
     fn live_nodes(&self) -> Vec<NodeId> {
-        let membership = self.parts.consensus.membership();
-        let membership = membership.borrow();
-        let others = membership.iter().flat_map(|(_, membership)| &membership.alive);
-        iter::once(&self.id).chain(others).copied().collect()
+        let mut nodes = vec![self.id];
+        if let Some((_, membership)) = &*self.parts.consensus.membership().borrow() {
+            nodes.extend(&membership.alive);
+        }
+        nodes
     }
 
     /// Returns the node that runs or last ran an agent without a route; this node by default.
     async fn last_node_of(&self, name: &Name) -> Result<NodeId, AgentCallError> {
         let views = self.view_now().await.map_err(|_| AgentCallError::NodeStopped)?;
-        let agent = views.agents.iter().find(|agent| agent.id == *name);
-        let agent = agent.ok_or_else(|| AgentCallError::Unknown { name: name.clone() })?;
+        let Some(agent) = views.agents.iter().find(|agent| agent.id == *name) else {
+            return Err(AgentCallError::Unknown { name: name.clone() });
+        };
+
         Ok(agent.node.unwrap_or(self.id))
     }
 }

@@ -1,7 +1,11 @@
 //! Replay of an archive in the current cluster.
+//!
+//! A node that joins another cluster archives the state of its former cluster. A replay copies the
+//! archived settings, counters, variables and decisions into the current cluster. It never
+//! overwrites a value, and lists each difference as a conflict, so it is safe to repeat.
 
 use covey_cluster_logic::{
-    cluster_state::{ApplyError, ClusterState},
+    cluster_state::ApplyError,
     coordination::{
         CoordinationCommand, CoordinationError, CoordinationResponse, CounterView, DecisionView,
         VariableTerms, VariableView,
@@ -101,6 +105,7 @@ impl ReplayOutcome {
         Self::Conflict { existing, reason: "the cluster has another value".to_owned() }
     }
 
+    /// Returns the outcome for an item that exists already.
     fn compare(archived: &str, existing: Option<String>) -> Self {
         if existing.as_deref() == Some(archived) {
             Self::Exists
@@ -118,13 +123,13 @@ impl Replayed {
         archived: Option<&str>,
         outcome: ReplayOutcome,
     ) {
-        let item = || ReplayedItem { kind, name: name.clone() };
+        let name = name.clone();
         match outcome {
-            ReplayOutcome::Restored => self.restored.push(item()),
-            ReplayOutcome::Exists => self.existing.push(item()),
+            ReplayOutcome::Restored => self.restored.push(ReplayedItem { kind, name }),
+            ReplayOutcome::Exists => self.existing.push(ReplayedItem { kind, name }),
             ReplayOutcome::Conflict { existing, reason } => self.conflicts.push(ReplayConflict {
                 kind,
-                name: name.clone(),
+                name,
                 archived: archived.map(str::to_owned),
                 existing,
                 reason,
@@ -147,22 +152,22 @@ impl NodeHandle {
         let archive = self.parts.archives.read(id)?;
         let mut replayed = Replayed::default();
         let group = archive.group.clone().unwrap_or_default();
+
         self.replay_settings(&group.settings, &mut replayed).await?;
+
         let replay = Replay { primitives: self.scoped_primitives(), archive: archive.left };
         let counters = group.counters.iter().chain(&archive.state.counters);
         for (number, counter) in counters.enumerate() {
             let outcome = replay.counter(number, counter).await?;
             replayed.record(ArchivedKind::Counter, &counter.name, Some(&counter.value), outcome);
         }
+
         for variable in group.variables.iter().chain(&archive.state.variables) {
             let outcome = replay.variable(variable).await?;
-            replayed.record(
-                ArchivedKind::Variable,
-                &variable.name,
-                variable.value.as_deref(),
-                outcome,
-            );
+            let value = variable.value.as_deref();
+            replayed.record(ArchivedKind::Variable, &variable.name, value, outcome);
         }
+
         for decision in &group.decisions {
             let outcome = replay.decision(decision).await?;
             replayed.record(
@@ -172,6 +177,7 @@ impl NodeHandle {
                 outcome,
             );
         }
+
         Ok(replayed)
     }
 
@@ -181,27 +187,30 @@ impl NodeHandle {
         archived: &[SettingChange],
         replayed: &mut Replayed,
     ) -> Result<(), ReplayError> {
-        let applies_here = |target: SettingTarget| {
-            target == SettingTarget::Cluster || target == SettingTarget::Node(self.id())
-        };
         let group = self.primitives().wait_for_group().await?;
-        let read_settings = |state: &ClusterState| state.settings().clone();
-        let (current, _) = group.read_linearizable(PROPOSE_TIMEOUT, read_settings).await?;
+        let (current, _) =
+            group.read_linearizable(PROPOSE_TIMEOUT, |state| state.settings().clone()).await?;
+
         let mut missing_changes = Vec::new();
-        for change in archived.iter().filter(|change| applies_here(change.target)) {
-            let value = change.value.as_deref().unwrap_or_default();
+        for change in archived {
+            let applies_here = change.target == SettingTarget::Cluster
+                || change.target == SettingTarget::Node(self.id());
+            if !applies_here {
+                continue;
+            }
+
             match current.value(change.target, &change.key) {
-                Some(entry) => {
-                    replayed.record(
-                        ArchivedKind::Setting,
-                        &change.key,
-                        Some(value),
-                        ReplayOutcome::compare(value, Some(entry.value.clone())),
-                    );
+                Some(existing) => {
+                    let value = change.value.as_deref().unwrap_or_default();
+                    let outcome = ReplayOutcome::compare(value, Some(existing.value.clone()));
+                    replayed.record(ArchivedKind::Setting, &change.key, Some(value), outcome);
                 }
                 None => missing_changes.push(change.clone()),
             }
         }
+
+        // The expected version keeps the replay from overwriting a setting that someone has set
+        // since the read above.
         let mut expected_version = current.version();
         for changes in missing_changes.chunks(Settings::MAX_CHANGES) {
             let command = settings::SettingsCommand::Change {
@@ -209,11 +218,11 @@ impl NodeHandle {
                 expected: Some(expected_version),
             };
             let request = SettingRequest { command, key: None, queue: false };
-            if let SettingsChanged::Committed { version, .. } =
-                self.change_settings(request).await?
-            {
+            let outcome = self.change_settings(request).await?;
+            if let SettingsChanged::Committed { version, .. } = outcome {
                 expected_version = version;
             }
+
             for change in changes {
                 replayed.record(
                     ArchivedKind::Setting,
@@ -223,6 +232,7 @@ impl NodeHandle {
                 );
             }
         }
+
         Ok(())
     }
 }
@@ -235,6 +245,7 @@ struct Replay {
 }
 
 impl Replay {
+    /// Restores a counter; `number` is its position in the archive.
     async fn counter(
         &self,
         number: usize,
@@ -245,56 +256,63 @@ impl Replay {
             let reason = "the value is too large for a single change".to_owned();
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
+
         if let Some(outcome) =
             self.find_scope_conflict(ScopedValueKind::Counter, name, *scope).await?
         {
             return Ok(outcome);
         }
+
         if *scope == ReplicationScope::Global {
             if let Some(existing) = self.primitives.crdt_counter(name.clone()).await? {
                 return Ok(ReplayOutcome::compare(value, Some(existing.value)));
             }
+
             let command = CrdtCommand::Count { counter: name.clone(), by };
             self.primitives.change(command).await?;
             return Ok(ReplayOutcome::Restored);
         }
-        let (existing, _) =
-            self.primitives.consensus.counter(name, Freshness::Linearizable).await?;
+
+        let consensus = &self.primitives.consensus;
+        let (existing, _) = consensus.counter(name, Freshness::Linearizable).await?;
         if existing.version > 0 {
             return Ok(ReplayOutcome::compare(value, Some(existing.value.to_string())));
         }
+
         // The key prevents a second addition if the replay is repeated after a lost response.
         let key = IdempotencyKey::new(&format!("archive-{}-{number}", self.archive.0));
-        self.primitives
-            .consensus
-            .propose(CoordinationCommand::Add { counter: name.clone(), by }, key)
-            .await?;
-        let (restored_counter, _) =
-            self.primitives.consensus.counter(name, Freshness::Linearizable).await?;
+        consensus.propose(CoordinationCommand::Add { counter: name.clone(), by }, key).await?;
+
+        // If an earlier replay has used the key, the proposal has succeeded without any effect.
+        let (restored_counter, _) = consensus.counter(name, Freshness::Linearizable).await?;
         if restored_counter.version == 0 {
             let reason = "it was replayed before, and removed since".to_owned();
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         }
+
         Ok(ReplayOutcome::Restored)
     }
 
+    /// Restores a variable in its archived scope.
     async fn variable(&self, variable: &VariableView) -> Result<ReplayOutcome, ReplayError> {
         let VariableView { name, scope, value, terms, strategy, .. } = variable;
         let Some(value) = value.clone() else {
             let reason = "the variable had concurrent writes".to_owned();
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
         };
+
         if let Some(outcome) =
             self.find_scope_conflict(ScopedValueKind::Variable, name, *scope).await?
         {
             return Ok(outcome);
         }
+
         if *scope == ReplicationScope::Global {
-            let strategy = strategy.unwrap_or_default();
-            return self
-                .global_variable(name, value, MergeTerms { terms: terms.clone(), strategy })
-                .await;
+            let merge = MergeTerms { terms: terms.clone(), strategy: strategy.unwrap_or_default() };
+            return self.global_variable(name, value, merge).await;
         }
+
+        // Neither command overwrites an existing variable.
         let variable = name.clone();
         let text = value.clone();
         let command = if *terms == VariableTerms::default() {
@@ -302,6 +320,7 @@ impl Replay {
         } else {
             CoordinationCommand::Register { variable, value: text, terms: terms.clone() }
         };
+
         match self.primitives.consensus.propose(command, None).await {
             Ok(_) => Ok(ReplayOutcome::Restored),
             Err(ProposeError::Refused(ApplyError::Coordination(
@@ -326,6 +345,7 @@ impl Replay {
         if let Some(existing) = self.primitives.crdt_variable(variable.clone(), scope).await? {
             return Ok(ReplayOutcome::compare(&value, existing.value));
         }
+
         let command = VariableCommand::Register { value, merge };
         self.primitives.change(CrdtCommand::Variable { variable, reach: scope, command }).await?;
         Ok(ReplayOutcome::Restored)
@@ -335,8 +355,10 @@ impl Replay {
         let DecisionView { question, value, .. } = decision;
         let command =
             CoordinationCommand::Decide { question: question.clone(), value: value.clone() };
+
         match self.primitives.consensus.propose(command, None).await {
             Ok(CoordinationResponse::Decided { first: true, .. }) => Ok(ReplayOutcome::Restored),
+            // The question was decided before, and a decision never changes.
             Ok(_) => {
                 let (existing, _) =
                     self.primitives.consensus.decision(question, Freshness::Linearizable).await?;
@@ -354,11 +376,12 @@ impl Replay {
         scope: ReplicationScope,
     ) -> Result<Option<ReplayOutcome>, ReplayError> {
         let scopes = self.primitives.scopes(kind, name.clone()).await?;
-        let conflicting_scope = scopes.into_iter().find(|other_scope| *other_scope != scope);
-        Ok(conflicting_scope.map(|other_scope| ReplayOutcome::Conflict {
-            existing: None,
-            reason: format!("the name exists in scope {other_scope}"),
-        }))
+        let Some(other_scope) = scopes.into_iter().find(|other| *other != scope) else {
+            return Ok(None);
+        };
+
+        let reason = format!("the name exists in scope {other_scope}");
+        Ok(Some(ReplayOutcome::Conflict { existing: None, reason }))
     }
 }
 

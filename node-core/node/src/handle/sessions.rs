@@ -1,4 +1,8 @@
-//! Sessions of agents.
+//! Client for sessions.
+//!
+//! A session is one run of a protocol, such as a vote, in which agents, models or people reach a
+//! common result about a *subject*. Sessions are part of the cluster state: changes are proposed to
+//! the Raft group, and reads use this node's copy of the state.
 
 use std::{sync::Arc, time::Duration};
 
@@ -7,8 +11,8 @@ use covey_cluster_logic::{
     market::reservation::blocking,
     request_key::IdempotencyKey,
     sessions::{
-        AgentInstance, ParticipantRecordView, Session, SessionCommand, SessionResponse, SessionRow,
-        SessionView, Sessions, StoredSubject,
+        AgentInstance, ParticipantRecordView, SessionCommand, SessionResponse, SessionRow,
+        SessionView, StoredSubject,
     },
 };
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
@@ -38,6 +42,29 @@ pub struct SessionClient {
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(1);
 /// Field of an agent's metadata with its price.
 const PRICE_FIELD: &str = "credits_per_1000_tokens";
+
+/// Progress of a session, according to this node's copy of the cluster state.
+#[derive(PartialEq, Eq)]
+enum SessionProgress {
+    /// The session does not exist, or this node has not applied its start yet.
+    NotStarted,
+    Running,
+    Ended,
+    /// The session is no longer retained.
+    Evicted,
+}
+
+impl SessionProgress {
+    fn read(group: &RaftGroup, id: u64) -> Self {
+        let (progress, _) = group.read_local(|state| match state.sessions().get(id) {
+            Some(session) if session.end.is_some() => Self::Ended,
+            Some(_) => Self::Running,
+            None if state.sessions().was_started(id) => Self::Evicted,
+            None => Self::NotStarted,
+        });
+        progress
+    }
+}
 
 impl NodeHandle {
     /// Returns the interface for sessions.
@@ -71,12 +98,10 @@ impl SessionClient {
         command: SessionCommand,
         key: Option<IdempotencyKey>,
     ) -> Result<SessionResponse, ProposeError> {
-        let response =
-            self.consensus.wait_for_group().await?.propose(command, key, PROPOSE_TIMEOUT).await?;
-        if let ApplyResponse::Sessions(session_response) = response {
-            Ok(session_response)
-        } else {
-            Err(ProposeError::Unknown)
+        let group = self.consensus.wait_for_group().await?;
+        match group.propose(command, key, PROPOSE_TIMEOUT).await? {
+            ApplyResponse::Sessions(response) => Ok(response),
+            _ => Err(ProposeError::Unknown),
         }
     }
 
@@ -96,36 +121,37 @@ impl SessionClient {
     ) -> Result<Option<SessionView>, ProposeError> {
         let group = self.consensus.wait_for_group().await?;
         let started_at = Instant::now();
-        let is_over = |sessions: &Sessions| sessions.get(id).map(|session| session.end.is_some());
         let mut revision = group.revision();
+
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let ((has_ended, was_started), _) = group
-                .read_local(|state| (is_over(state.sessions()), state.sessions().was_started(id)));
-            let wait = match has_ended {
-                Some(true) => Duration::ZERO,
-                Some(false) => wait,
-                // This node may not have applied the start yet.
-                None if !was_started => wait.max(Self::FOLLOW_TIMEOUT),
-                None => return Ok(None),
+            let deadline = match SessionProgress::read(&group, id) {
+                SessionProgress::NotStarted => started_at + wait.max(Self::FOLLOW_TIMEOUT),
+                SessionProgress::Running => started_at + wait,
+                SessionProgress::Ended => break,
+                SessionProgress::Evicted => return Ok(None),
             };
-            let deadline = started_at + wait;
-            if Instant::now() >= deadline
-                || !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(())))
-            {
-                let clock = group.raft_clock();
-                let view = |session: &Session| session.view(clock);
-                return Ok(group.read_local(|state| state.sessions().get(id).map(view)).0);
+            if Instant::now() >= deadline {
+                break;
             }
-            if group.read_local(|state| is_over(state.sessions())).0 == Some(true) {
-                continue;
+
+            let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else { break };
+
+            // The pause limits the rate of checks, but must not delay a result.
+            if SessionProgress::read(&group, id) != SessionProgress::Ended {
+                sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
             }
-            sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
+
+        let clock = group.raft_clock();
+        let (view, _) =
+            group.read_local(|state| state.sessions().get(id).map(|session| session.view(clock)));
+        Ok(view)
     }
 
-    /// Returns `true` if a reservation keeps the sessions of this node from a model on `node`.
+    /// Returns `true` if a reservation prevents the sessions of this node from using `model` on
+    /// `node`.
     pub(crate) fn is_reserved(&self, node: NodeId, model: &str) -> bool {
         let account = Account::Owner(self.messages.node());
         blocking(&active_reservations(&self.consensus), &account, node, model).is_some()
@@ -133,8 +159,12 @@ impl SessionClient {
 
     /// Returns the long subject of a session, with the node that stored it.
     pub(crate) fn stored_subject(&self, id: u64) -> Option<(StoredSubject, NodeId)> {
-        let stored = |session: &Session| Some((session.plan.stored_subject?, session.by));
-        self.consensus.group()?.read_local(|state| state.sessions().get(id).and_then(stored)).0
+        let group = self.consensus.group()?;
+        let (subject, _) = group.read_local(|state| {
+            let session = state.sessions().get(id)?;
+            Some((session.plan.stored_subject?, session.by))
+        });
+        subject
     }
 
     /// Lists running sessions, then retained ended sessions, latest first.
@@ -145,11 +175,16 @@ impl SessionClient {
     pub fn sessions(&self) -> Result<Vec<SessionRow>, ProposeError> {
         let group = self.group()?;
         let clock = group.raft_clock();
-        let rows = |sessions: &Sessions| {
-            let all_sessions = sessions.iter_running().chain(sessions.iter_ended());
-            all_sessions.map(|session| session.row(clock)).collect()
-        };
-        Ok(group.read_local(|state| rows(state.sessions())).0)
+
+        let (rows, _) = group.read_local(|state| {
+            let sessions = state.sessions();
+            sessions
+                .iter_running()
+                .chain(sessions.iter_ended())
+                .map(|session| session.row(clock))
+                .collect()
+        });
+        Ok(rows)
     }
 
     /// Lists the records of all participants, by name.
@@ -158,7 +193,8 @@ impl SessionClient {
     ///
     /// [`ProposeError::NoLeader`] if this node has no Raft group.
     pub fn participant_records(&self) -> Result<Vec<ParticipantRecordView>, ProposeError> {
-        Ok(self.group()?.read_local(|state| state.sessions().history().views()).0)
+        let (records, _) = self.group()?.read_local(|state| state.sessions().history().views());
+        Ok(records)
     }
 
     /// Returns the instance of an agent that this node has a route to.
@@ -180,31 +216,41 @@ impl SessionClient {
     ///
     /// See [`AskError`].
     pub async fn find_unknown_agent(&self, names: Vec<Name>) -> Result<Option<Name>, AskError> {
+        // An agent with a route exists, so only the other names need a request to the event loop.
         let unrouted_names: Vec<Name> =
             names.into_iter().filter(|name| self.agent_instance(name).is_none()).collect();
         if unrouted_names.is_empty() {
             return Ok(None);
         }
-        let find_unknown = |node: &covey_node_logic::Node| {
-            unrouted_names.into_iter().find(|name| node.explain(name).is_none())
-        };
-        self.messages.requests.read(find_unknown).await
+
+        self.messages
+            .requests
+            .read(move |node| unrouted_names.into_iter().find(|name| node.explain(name).is_none()))
+            .await
     }
 
-    /// Returns the prices that agents state in their metadata, as the option `prices` of a protocol.
+    /// Returns the prices that agents state in their metadata, as the option `prices` of a
+    /// protocol.
     ///
     /// # Errors
     ///
     /// [`AskError::Stopped`].
     pub(crate) async fn token_prices(&self, names: Vec<Name>) -> Result<String, AskError> {
-        let prices = |node: &covey_node_logic::Node| {
-            let price = |name: Name| {
-                let stated_price = node.spec(&name)?.metadata.get(PRICE_FIELD)?.0.first()?;
-                Some(format!("{name}={stated_price}"))
-            };
-            names.into_iter().filter_map(price).collect::<Vec<_>>().join(", ")
-        };
-        self.messages.requests.read(prices).await
+        self.messages
+            .requests
+            .read(move |node| {
+                let mut prices = Vec::new();
+                for name in names {
+                    if let Some(spec) = node.spec(&name)
+                        && let Some(values) = spec.metadata.get(PRICE_FIELD)
+                        && let Some(price) = values.0.first()
+                    {
+                        prices.push(format!("{name}={price}"));
+                    }
+                }
+                prices.join(", ")
+            })
+            .await
     }
 
     fn group(&self) -> Result<Arc<RaftGroup>, ProposeError> {

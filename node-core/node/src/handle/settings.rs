@@ -1,4 +1,7 @@
-//! Settings of the cluster and of this node.
+//! Changes the settings of the cluster.
+//!
+//! Settings are part of the Raft state, so a change needs a majority. Without a majority, the
+//! caller may have the change queued on this node, which proposes it once a majority is back.
 
 use covey_cluster_logic::{
     cluster_state::ApplyResponse,
@@ -71,13 +74,14 @@ impl NodeHandle {
         if let SettingsCommand::Change { changes, .. } = &command {
             Settings::check(changes)?;
         }
+
         // While changes are queued, a further change with `queue` goes behind them, so that the
         // order is kept.
         if queue && !self.settings.view().pending.is_empty() {
-            return Ok(SettingsChanged::Queued {
-                pending: self.settings.queue(command, key).await?,
-            });
+            let pending = self.settings.queue(command, key).await?;
+            return Ok(SettingsChanged::Queued { pending });
         }
+
         let result = match self.primitives().wait_for_group().await {
             Ok(group) => group.propose(command.clone(), key.clone(), PROPOSE_TIMEOUT).await,
             Err(error) => Err(error),
@@ -86,21 +90,18 @@ impl NodeHandle {
             Ok(ApplyResponse::Settings(response)) => response,
             Ok(_) => return Err(ProposeError::Unknown.into()),
             Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) if queue => {
-                return Ok(SettingsChanged::Queued {
-                    pending: self.settings.queue(command, key).await?,
-                });
+                let pending = self.settings.queue(command, key).await?;
+                return Ok(SettingsChanged::Queued { pending });
             }
             Err(error) => return Err(error.into()),
         };
+
+        // Wait until the caller can read its own change. A timeout is ignored, because the change
+        // is committed and will be applied here anyway.
         let mut local_version = self.settings.version();
-        // The change is committed and will be applied here, even after the timeout.
-        drop(
-            timeout(
-                PROPOSE_TIMEOUT,
-                local_version.wait_for(|applied_version| *applied_version >= response.version),
-            )
-            .await,
-        );
+        let applied = local_version.wait_for(|version| *version >= response.version);
+        let _ = timeout(PROPOSE_TIMEOUT, applied).await;
+
         Ok(SettingsChanged::Committed { version: response.version, changed: response.changed })
     }
 }

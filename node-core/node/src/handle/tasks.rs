@@ -1,4 +1,9 @@
-//! Tasks of the cluster.
+//! Client for the tasks of the cluster.
+//!
+//! A task is work for any agent with the required capabilities. Tasks that need the same
+//! capabilities form a *queue*, whose *strategy* distributes them over the *candidates*, the agents
+//! that can take them. Changes are proposed to the Raft group, and reads use this node's copy of
+//! the cluster state.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -6,7 +11,7 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    cluster_state::{ApplyError, ApplyResponse, ClusterState},
+    cluster_state::{ApplyError, ApplyResponse},
     tasks::{
         BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, Stuck, TaskCandidate,
         TaskCommand, TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
@@ -55,7 +60,7 @@ impl TaskClient {
     pub async fn submit(&self, tasks: Vec<NewTask>) -> Result<Vec<u64>, ProposeError> {
         let ids = self.propose(TaskCommand::Submit(tasks)).await?.ids();
         // The tasks are accepted even if this node does not apply them in time.
-        let _result = self.wait_until_known(&ids).await;
+        let _ = self.wait_until_known(&ids).await;
         Ok(ids)
     }
 
@@ -69,16 +74,20 @@ impl TaskClient {
         // `Withdraw` covers only the tasks that this node submitted. `Cancel` covers all, but needs
         // a higher role.
         let withdraw = TaskCommand::Withdraw { tasks: tasks.clone(), session: None };
-        match self.propose(withdraw).await {
-            Err(
-                not_submitter @ ProposeError::Refused(ApplyError::Tasks(TaskError::NotSubmitter {
-                    ..
-                })),
-            ) => match self.propose(TaskCommand::Cancel(tasks)).await {
-                Err(ProposeError::Forbidden) => Err(not_submitter),
-                result => Ok(result?.ids()),
-            },
-            result => Ok(result?.ids()),
+        let error = match self.propose(withdraw).await {
+            Ok(response) => return Ok(response.ids()),
+            Err(error) => error,
+        };
+        let ProposeError::Refused(ApplyError::Tasks(TaskError::NotSubmitter { .. })) = &error
+        else {
+            return Err(error);
+        };
+
+        match self.propose(TaskCommand::Cancel(tasks)).await {
+            Ok(response) => Ok(response.ids()),
+            // The first refusal is the more specific one.
+            Err(ProposeError::Forbidden) => Err(error),
+            Err(other) => Err(other),
         }
     }
 
@@ -92,10 +101,8 @@ impl TaskClient {
         session: &Name,
         tasks: Vec<u64>,
     ) -> Result<Vec<u64>, ProposeError> {
-        Ok(self
-            .propose(TaskCommand::Withdraw { tasks, session: Some(session.clone()) })
-            .await?
-            .ids())
+        let withdraw = TaskCommand::Withdraw { tasks, session: Some(session.clone()) };
+        Ok(self.propose(withdraw).await?.ids())
     }
 
     /// Sets the strategy of a queue, or the default strategy.
@@ -115,8 +122,8 @@ impl TaskClient {
     ///
     /// # Errors
     ///
-    /// [`TaskError::UnknownTask`], [`TaskError::Evicted`], and errors of [`ProposeError`] if this node
-    /// cannot read linearizably.
+    /// [`TaskError::UnknownTask`], [`TaskError::Evicted`], and errors of [`ProposeError`] if this
+    /// node cannot read linearizably.
     pub async fn task(&self, id: u64) -> Result<TaskView, ProposeError> {
         self.wait_until_known(&[id]).await?;
         self.read_tasks(|tasks, clock| tasks.view(id, clock))?.map_err(to_propose_error)
@@ -139,23 +146,24 @@ impl TaskClient {
     pub async fn wait(&self, ids: Vec<u64>, wait: Duration) -> Result<TasksWaited, ProposeError> {
         let deadline = Instant::now() + wait;
         self.wait_until_known(&ids).await?;
+
         let group = self.consensus.wait_for_group().await?;
         let mut revision = group.revision();
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let all_ended = |state: &ClusterState| {
-                let find_task = |id: &u64| state.tasks().get(*id);
-                ids.iter().all(|id| find_task(id).is_none_or(|task| task.is_over()))
-            };
-            let is_over = group.read_tasks(all_ended);
-            if is_over || !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
-                return self
-                    .read_tasks(|tasks, clock| tasks.views(&ids, clock))?
-                    .map_err(to_propose_error);
+            let have_all_ended = group.read_tasks(|state| {
+                ids.iter().all(|id| state.tasks().get(*id).is_none_or(|task| task.is_over()))
+            });
+            if have_all_ended {
+                break;
             }
+
+            let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else { break };
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
+
+        self.read_tasks(|tasks, clock| tasks.views(&ids, clock))?.map_err(to_propose_error)
     }
 
     /// Returns the distribution of tasks over agents, from the local state.
@@ -168,11 +176,17 @@ impl TaskClient {
         let mut candidates = self.messages.task_candidates(queues).await.unwrap_or_default();
         let blocked_queues = self.apply_reservations(&mut candidates)?;
         let blocked_names: BTreeSet<String> = blocked_queues.iter().map(Queue::to_string).collect();
+
         let mut view =
             self.read_tasks(|tasks, clock| tasks.balancer_view(clock, &candidates, self.limits()))?;
-        for queue in view.queues.iter_mut().filter(|queue| blocked_names.contains(&queue.queue)) {
-            queue.stuck = queue.stuck.and(Some(Stuck::Reserved));
+
+        // The view saw only the remaining candidates, so it cannot name a reservation as the cause.
+        for queue in &mut view.queues {
+            if queue.stuck.is_some() && blocked_names.contains(&queue.queue) {
+                queue.stuck = Some(Stuck::Reserved);
+            }
         }
+
         Ok(view)
     }
 
@@ -186,7 +200,8 @@ impl TaskClient {
         self.read_tasks(|tasks, _| tasks.apply_reservations(&reservations, candidates))
     }
 
-    /// Simulates the distribution of a burst of tasks by each strategy.
+    /// Simulates the distribution of a burst of tasks by each strategy. `None` stands for the
+    /// current strategy of the queue.
     ///
     /// # Errors
     ///
@@ -197,16 +212,17 @@ impl TaskClient {
         strategies: Vec<Option<StrategyKind>>,
         burst: u32,
     ) -> Result<Vec<PreviewView>, ProposeError> {
-        let candidates =
-            self.messages.task_candidates(vec![queue.clone()]).await.unwrap_or_default();
-        let candidates = candidates.get(&queue).cloned().unwrap_or_default();
+        let by_queue = self.messages.task_candidates(vec![queue.clone()]).await.unwrap_or_default();
+        let candidates = by_queue.get(&queue).cloned().unwrap_or_default();
         let limits = self.limits().for_queue(&queue);
+
         self.read_tasks(|tasks, clock| {
-            let simulate = |kind: Option<StrategyKind>| {
-                let kind = kind.unwrap_or_else(|| tasks.strategy(&queue));
-                tasks.preview(clock, &candidates, kind, limits, burst)
-            };
-            strategies.into_iter().map(simulate).collect()
+            let mut previews = Vec::new();
+            for strategy in strategies {
+                let kind = strategy.unwrap_or_else(|| tasks.strategy(&queue));
+                previews.push(tasks.preview(clock, &candidates, kind, limits, burst));
+            }
+            previews
         })
     }
 
@@ -216,12 +232,10 @@ impl TaskClient {
 
     async fn propose(&self, command: TaskCommand) -> Result<TaskResponse, ProposeError> {
         let group = self.consensus.wait_for_group().await?;
-        let response = group.propose(command, None, PROPOSE_TIMEOUT).await?;
-        // Any other response belongs to a different proposal; impossible without a shared key.
-        if let ApplyResponse::Tasks(task_response) = response {
-            Ok(task_response)
-        } else {
-            Err(ProposeError::Unknown)
+        match group.propose(command, None, PROPOSE_TIMEOUT).await? {
+            ApplyResponse::Tasks(response) => Ok(response),
+            // Only a reused idempotency key could yield another response, and none is used here.
+            _ => Err(ProposeError::Unknown),
         }
     }
 
@@ -231,6 +245,7 @@ impl TaskClient {
         group.follow_tasks(ids).await
     }
 
+    /// Calls `read` with this node's copy of the tasks, and with their clock in nanoseconds.
     pub(super) fn read_tasks<T>(
         &self,
         read: impl FnOnce(&Tasks, u64) -> T,

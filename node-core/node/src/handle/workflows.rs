@@ -1,9 +1,12 @@
-//! Workflows of the cluster.
+//! Starts, cancels and reads workflows.
+//!
+//! A workflow consists of tasks that depend on each other, and are undone after a failure. Changes
+//! are proposed to the Raft group, and reads use this node's copy of the cluster state.
 
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    cluster_state::{ApplyError, ApplyResponse, ClusterState, StatePart},
+    cluster_state::{ApplyError, ApplyResponse, StatePart},
     request_key::IdempotencyKey,
     workflows::{WorkflowCommand, WorkflowError, WorkflowRow, WorkflowView},
 };
@@ -28,8 +31,10 @@ impl TaskClient {
         let ApplyResponse::Workflows = group.propose(command, key, PROPOSE_TIMEOUT).await? else {
             return Err(ProposeError::Unknown);
         };
-        // The change is committed, even if this node does not apply it in time.
-        drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
+
+        // A linearizable read waits until this node has applied the change. Its failure is ignored,
+        // because the change is committed anyway.
+        let _ = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await;
         Ok(())
     }
 
@@ -42,15 +47,15 @@ impl TaskClient {
         // `Withdraw` covers only a workflow that this node started. `Cancel` covers all, but needs
         // an operator.
         let withdraw = WorkflowCommand::Withdraw { name: name.clone() };
-        match self.change_workflow(withdraw, None).await {
-            Err(
-                not_starter @ ProposeError::Refused(ApplyError::Workflows(
-                    WorkflowError::NotStarter { .. },
-                )),
-            ) => match self.change_workflow(WorkflowCommand::Cancel { name }, None).await {
-                Err(ProposeError::Forbidden) => Err(not_starter),
-                result => result,
-            },
+        let Err(error) = self.change_workflow(withdraw, None).await else { return Ok(()) };
+        let ProposeError::Refused(ApplyError::Workflows(WorkflowError::NotStarter { .. })) = &error
+        else {
+            return Err(error);
+        };
+
+        match self.change_workflow(WorkflowCommand::Cancel { name }, None).await {
+            // The first refusal is the more specific one.
+            Err(ProposeError::Forbidden) => Err(error),
             result => result,
         }
     }
@@ -68,23 +73,26 @@ impl TaskClient {
         let group = self.consensus.wait_for_group().await?;
         let deadline = Instant::now() + wait;
         let mut changes = group.follow(StatePart::Tasks);
+
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             changes.mark_unchanged();
-            let is_open = |state: &ClusterState| {
+            let (is_open, _) = group.read_local(|state| {
                 state.workflows().get(name).is_some_and(|workflow| !workflow.is_over())
-            };
-            if !group.read_local(is_open).0
-                || !matches!(timeout_at(deadline, changes.changed()).await, Ok(Ok(())))
-            {
-                let clock = group.raft_clock();
-                let view = |state: &ClusterState| {
-                    Some(state.workflows().get(name)?.view(clock, state.tasks()))
-                };
-                return Ok(group.read_local(view).0);
+            });
+            if !is_open {
+                break;
             }
+
+            let Ok(Ok(())) = timeout_at(deadline, changes.changed()).await else { break };
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
+
+        let clock = group.raft_clock();
+        let (view, _) = group.read_local(|state| {
+            state.workflows().get(name).map(|workflow| workflow.view(clock, state.tasks()))
+        });
+        Ok(view)
     }
 
     /// Lists the running workflows and the latest ended ones, from the local state.
@@ -95,9 +103,10 @@ impl TaskClient {
     pub fn workflows(&self) -> Result<Vec<WorkflowRow>, ProposeError> {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let clock = group.raft_clock();
-        let rows = |state: &ClusterState| {
+
+        let (rows, _) = group.read_local(|state| {
             state.workflows().iter().map(|workflow| workflow.row(clock, state.tasks())).collect()
-        };
-        Ok(group.read_local(rows).0)
+        });
+        Ok(rows)
     }
 }

@@ -2,7 +2,10 @@
 //!
 //! Every node records what it sees of all agents into one history, and merges the histories of the
 //! other members into it. Time without a record is unknown. Events cannot serve instead: repeated
-//! ones are aggregated, and none is written when the power fails.
+//! events are aggregated, and none is written when the power fails.
+//!
+//! Three tasks share the history: `sampler` adds to it, `exchange` merges the histories of the
+//! members, and `files` saves it.
 
 mod exchange;
 mod files;
@@ -46,11 +49,12 @@ struct State {
     /// Cluster to which the history belongs; `None` until it is loaded.
     cluster: Option<ClusterId>,
     history: UptimeHistory,
-    /// Correction of a clock that differs from those of the other members.
+    /// Correction that is added to this node's clock if it differs from the clocks of the members.
     clock_offset_ms: i64,
 }
 
 impl State {
+    /// Returns the corrected time.
     fn now(&self) -> Wall {
         Wall(clock::wall().0.saturating_add_signed(self.clock_offset_ms))
     }
@@ -76,6 +80,7 @@ pub(crate) fn start(
     base.supervise_with("availability files", availability.clone(), files::run);
     let sampled = availability.clone();
     base.supervise("availability", move |base| sampler::run(base, sampled.clone(), names.clone()));
+
     availability
 }
 
@@ -85,7 +90,8 @@ impl Availability {
 
     /// Reports the availability, including the latest records of the reachable members.
     pub(crate) async fn report(&self, scope: &ReportScope) -> AvailabilityReport {
-        let _timed_out = tokio::time::timeout(Self::REPORT_WAIT, self.pull_from_members()).await;
+        // After a timeout, the report uses the records that have arrived so far.
+        let _ = tokio::time::timeout(Self::REPORT_WAIT, self.pull_from_members()).await;
 
         let state = self.state.lock();
         report::create(&state.history, scope, state.now())

@@ -36,9 +36,12 @@ async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
 
 /// Forwards the changes of one Raft group until the group closes.
 async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
+    // Without a group, wait until `follow` cancels this future.
     let Some(group) = group else { return std::future::pending().await };
+
     let mut head = group.subscribe_changes();
     let mut forwarded_seq = 0;
+
     loop {
         let seen_head = *head.borrow_and_update();
         let events = group.changes_after(forwarded_seq);
@@ -49,10 +52,12 @@ async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
                 return;
             }
         }
+
         if head.wait_for(|current_head| *current_head > seen_head).await.is_err() {
             // The group is closed; `follow` continues with the next one.
             return std::future::pending().await;
         }
+
         tokio::select! {
             () = sleep(BATCH_DELAY) => {}
             _batch_full = head.wait_for(|current_head| *current_head >= seen_head + BATCH_SIZE) => {}

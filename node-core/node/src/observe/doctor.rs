@@ -37,7 +37,12 @@ pub(crate) fn examine(facts: &DoctorFacts<'_>) -> DoctorReport {
         settings::settings(facts),
         settings::sources(facts),
     ];
-    let is_conclusive = |verdict: &Verdict| *verdict != Verdict::Unknown;
-    let verdict = checks.iter().map(|check| check.verdict).filter(is_conclusive).max();
-    DoctorReport { verdict: verdict.unwrap_or(Verdict::Ok), checks, sources: facts.sources() }
+
+    let worst_verdict = checks
+        .iter()
+        .map(|check| check.verdict)
+        .filter(|verdict| *verdict != Verdict::Unknown)
+        .max()
+        .unwrap_or(Verdict::Ok);
+    DoctorReport { verdict: worst_verdict, checks, sources: facts.sources() }
 }

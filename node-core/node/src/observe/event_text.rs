@@ -50,19 +50,22 @@ impl Sentence {
     /// Renders the sentence as plain text, with times in UTC.
     #[must_use]
     pub fn to_text(&self, node_name: impl Fn(NodeId) -> String) -> String {
-        let render = |part: &SentencePart| match part {
-            SentencePart::Node(node) => node_name(*node),
-            SentencePart::Agent(name) | SentencePart::Schedule(name) => name.to_string(),
-            SentencePart::Session(number) | SentencePart::Auction(number) => number.to_string(),
-            SentencePart::Time(wall) => format_time(*wall),
-            SentencePart::Text(text) => text.clone(),
-        };
-        self.0.iter().map(render).collect()
+        self.0
+            .iter()
+            .map(|part| match part {
+                SentencePart::Node(node) => node_name(*node),
+                SentencePart::Agent(name) | SentencePart::Schedule(name) => name.to_string(),
+                SentencePart::Session(number) | SentencePart::Auction(number) => number.to_string(),
+                SentencePart::Time(wall) => format_time(*wall),
+                SentencePart::Text(text) => text.clone(),
+            })
+            .collect()
     }
 
     /// Appends `rest`, and merges adjacent text into one part.
     fn then(mut self, rest: impl Into<Self>) -> Self {
-        for part in rest.into().0 {
+        let Self(parts) = rest.into();
+        for part in parts {
             match (self.0.last_mut(), part) {
                 (Some(SentencePart::Text(last)), SentencePart::Text(text)) => last.push_str(&text),
                 (_, part) => self.0.push(part),
@@ -106,7 +109,10 @@ impl From<&Wall> for Sentence {
 #[must_use]
 pub fn format_time(wall: Wall) -> String {
     let seconds = i64::try_from(wall.0 / 1_000).unwrap_or(i64::MAX);
-    format!("{:?}", DateTime::from_timestamp(seconds, 0).unwrap_or(DateTime::<Utc>::MAX_UTC))
+    let time = DateTime::from_timestamp(seconds, 0).unwrap_or(DateTime::<Utc>::MAX_UTC);
+
+    // Unlike `Display`, the `Debug` form of a time follows RFC 3339.
+    format!("{time:?}")
 }
 
 fn agent(name: &Name) -> SentencePart {

@@ -1,12 +1,13 @@
 //! Details that only one node knows: its links, its log, and the calls and states of its agents.
+//!
+//! These details are not replicated, so a node queries the member that has them when a person wants
+//! to see them. Each query states the role that the asking member needs. A *project* is an agent
+//! that consists of containers, its *services*.
 
 use std::{future::ready, time::Duration};
 
-use covey_node_logic::{
-    metrics::Histogram,
-    node::{LinkView, NodeState, NodeView},
-};
-use covey_runner::{Host, MethodMeasure};
+use covey_node_logic::node::{LinkView, NodeState};
+use covey_runner::Host;
 use covey_types::{
     Name, NodeId,
     agent::{AgentState, ServiceStatus},
@@ -81,6 +82,7 @@ impl PeerQuery for NodeLogQuery {
     type Response = Vec<String>;
 }
 
+// All log lines in memory must fit into one response.
 const _: () = assert!(logging::MAX_RECENT_LEN < MAX_BODY_LEN);
 
 impl PeerQuery for MethodsQuery {
@@ -108,18 +110,23 @@ impl PeerQuery for StateQuery {
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let requests = base.requests.clone();
     rpc.register(move |_, LinksQuery| links(requests.clone()));
+
     rpc.register(|_, query: NodeLogQuery| {
         ready(Some(logging::newest_lines(query.lines, &query.search)))
     });
+
     let requests = base.requests.clone();
     rpc.register(move |_, query: RemovalQuery| {
         let requests = requests.clone();
         async move { requests.read(move |node| node.is_removed(query.node)).await.ok() }
     });
+
     let host = base.host.clone();
     rpc.register(move |_, query: MethodsQuery| ready(Some(methods(&host, &query.agent))));
+
     let host = base.host.clone();
     rpc.register(move |_, query: ServicesQuery| ready(Some(services(&host, &query.agent))));
+
     let host = base.host.clone();
     rpc.register(move |_, query: StateQuery| {
         let host = host.clone();
@@ -127,19 +134,23 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     });
 }
 
+/// Returns the links of this node to the other members; `None` if the node has stopped.
 async fn links(requests: RequestQueue) -> Option<Vec<MemberLink>> {
     let views = requests.view_now().await.ok()?;
-    let link = |view: &NodeView| {
-        let traffic = views.traffic.iter().find(|row| row.id == view.id);
-        MemberLink {
-            node: view.id,
-            state: view.state,
-            link: view.link,
+
+    let mut links = Vec::new();
+    for member in views.nodes.iter().filter(|member| !member.this) {
+        let traffic = views.traffic.iter().find(|row| row.id == member.id);
+        links.push(MemberLink {
+            node: member.id,
+            state: member.state,
+            link: member.link,
             sent_per_s: traffic.map_or(0, |row| row.sent_per_s),
             received_per_s: traffic.map_or(0, |row| row.received_per_s),
-        }
-    };
-    Some(views.nodes.iter().filter(|view| !view.this).map(link).collect())
+        });
+    }
+
+    Some(links)
 }
 
 /// Link to a member, as the reporting node measures it.
@@ -197,14 +208,21 @@ impl AgentStateText {
     const MASK: &str = "***";
 
     fn new(state: &AgentState) -> Self {
-        let parsed = (state.len() <= Self::MAX_STATE).then(|| serde_json::from_slice(&state.0));
-        let text = parsed.and_then(Result::ok).map(|mut value: Value| {
-            mask(&mut value);
-            let mut text = format!("{value:#}");
-            text.truncate(text.floor_char_boundary(Self::MAX_TEXT));
-            text
-        });
-        Self { size: u64::try_from(state.len()).unwrap_or(u64::MAX), text }
+        Self { size: u64::try_from(state.len()).unwrap_or(u64::MAX), text: Self::render(state) }
+    }
+
+    /// Formats a state with its secrets masked; `None` if the state is too large or not JSON.
+    fn render(state: &AgentState) -> Option<String> {
+        if state.len() > Self::MAX_STATE {
+            return None;
+        }
+
+        let mut value: Value = serde_json::from_slice(&state.0).ok()?;
+        mask(&mut value);
+
+        let mut text = format!("{value:#}");
+        text.truncate(text.floor_char_boundary(Self::MAX_TEXT));
+        Some(text)
     }
 }
 
@@ -228,16 +246,17 @@ fn mask(value: &mut Value) {
 
 /// Returns the calls of each method of an agent on this node.
 fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
-    // `quantile` takes parts per 10,000.
-    let micros = |latency: &Histogram, parts| latency.quantile(parts).map(|ns| ns / 1_000);
-    let profile = |measure: MethodMeasure| MethodProfile {
-        method: measure.method.to_string(),
-        calls: measure.calls,
-        failed: measure.failed,
-        p50_us: micros(&measure.latency, 5_000),
-        p95_us: micros(&measure.latency, 9_500),
-    };
-    host.methods(name).into_iter().map(profile).collect()
+    host.methods(name)
+        .into_iter()
+        .map(|measure| MethodProfile {
+            method: measure.method.to_string(),
+            calls: measure.calls,
+            failed: measure.failed,
+            // `quantile` takes parts per 10,000.
+            p50_us: measure.latency.quantile(5_000).map(|ns| ns / 1_000),
+            p95_us: measure.latency.quantile(9_500).map(|ns| ns / 1_000),
+        })
+        .collect()
 }
 
 /// Returns the services of a project on this node, in the order of their names.
@@ -250,8 +269,11 @@ async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
     /// Short, because a person waits for the response. An agent responds only after the message in
     /// progress.
     const TIMEOUT: Duration = Duration::from_secs(1);
-    let state = timeout(TIMEOUT, host.state(name)).await.ok()??.ok()?;
-    Some(AgentStateText::new(&state))
+
+    match timeout(TIMEOUT, host.state(name)).await {
+        Ok(Some(Ok(state))) => Some(AgentStateText::new(&state)),
+        _ => None,
+    }
 }
 
 #[cfg(test)]

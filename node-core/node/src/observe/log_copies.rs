@@ -1,7 +1,8 @@
 //! Replication of agents' logs: once a second, new lines go to one other member.
 //!
 //! After the loss of a node, the last lines of its agents can therefore still be read. Rendezvous
-//! hashing selects the member per agent, among those that the agent's owner trusts.
+//! hashing selects this member, the *keeper*, for each agent among the members that the agent's
+//! owner trusts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -37,8 +38,15 @@ const CLEANUP_INTERVALS: u32 = 3_600;
 struct LogCopier {
     host: Host,
     rpc: NodeRpc,
-    /// Keeper, and sequence number and repeat count (`times`) of the last copied line, per agent.
-    copied: BTreeMap<Name, (NodeId, (u64, u32))>,
+    /// Progress of the copy of each agent's log.
+    copied: BTreeMap<Name, CopyProgress>,
+}
+
+#[derive(Debug)]
+struct CopyProgress {
+    keeper: NodeId,
+    /// Sequence number and repeat count of the last line that was sent to the keeper.
+    last_line: (u64, u32),
 }
 
 /// Starts the copying of logs.
@@ -51,6 +59,7 @@ async fn run(base: Base, rpc: NodeRpc) {
     let mut copier = LogCopier { host: base.host.clone(), rpc, copied: BTreeMap::new() };
     let Base { requests, inputs, .. } = base;
     let mut ticks = Ticks::new(INTERVAL, &inputs);
+
     loop {
         for interval in 0..CLEANUP_INTERVALS {
             if !ticks.next().await {
@@ -58,50 +67,76 @@ async fn run(base: Base, rpc: NodeRpc) {
             }
             copier.copy(&requests, interval.is_multiple_of(REVIEW_INTERVALS)).await;
         }
-        let names = |node: &Node| node.agents().into_iter().map(|agent| agent.id).collect();
-        let Ok(agents) = requests.read::<BTreeSet<Name>>(names).await else { return };
+
+        let Ok(agents) = requests.read(agent_names).await else { return };
         let Ok(now) = requests.read(Node::trusted_time).await else { return };
         copier.delete_orphaned_logs(agents, now).await;
     }
+}
+
+fn agent_names(node: &Node) -> BTreeSet<Name> {
+    node.agents().into_iter().map(|agent| agent.id).collect()
+}
+
+/// Pairs each agent with the keeper of its log; agents without a keeper are left out.
+fn find_keepers(node: &Node, agents: Vec<Name>) -> Vec<(Name, NodeId)> {
+    let mut keepers = Vec::new();
+    for name in agents {
+        if let Some(keeper) = node.log_keeper(&name) {
+            keepers.push((name, keeper));
+        }
+    }
+    keepers
 }
 
 impl LogCopier {
     /// Sends the new lines of each agent to the member that stores its replica. With `reviews_all`,
     /// the agents without new lines are checked for a new keeper, too.
     async fn copy(&mut self, requests: &RequestQueue, reviews_all: bool) {
-        let is_due = |name: &Name| {
-            let last = self.copied.get(name).map(|(_, last)| *last);
-            reviews_all || last.is_none_or(|last| !self.host.logs().after(name, last).is_empty())
-        };
-        let agents = self.host.logs().agents();
-        let max_len = MAX_AGENT_LEN.min(MAX_LEN / agents.len().max(1));
-        let due_agents: Vec<Name> = agents.into_iter().filter(is_due).collect();
-        if due_agents.is_empty() {
+        let mut agents = self.host.logs().agents();
+        let fair_share = MAX_LEN / agents.len().max(1);
+        let max_len = fair_share.min(MAX_AGENT_LEN);
+
+        if !reviews_all {
+            agents.retain(|name| self.has_new_lines(name));
+        }
+        if agents.is_empty() {
             return;
         }
-        let keepers = move |node: &Node| {
-            due_agents
-                .into_iter()
-                .filter_map(|name| Some((node.log_keeper(&name)?, name)))
-                .collect()
-        };
+
         // The read fails only while the node stops.
-        let Ok(keepers) = requests.read::<Vec<(NodeId, Name)>>(keepers).await else { return };
-        for (to, name) in keepers {
-            // A new keeper first gets all lines that are in memory.
-            let copied = self.copied.get(&name).filter(|(keeper, _)| *keeper == to);
-            let last = copied.map(|(_, last)| *last).unwrap_or_default();
-            let lines = self.host.logs().after(&name, last);
-            let Some(last) = lines.last().map(|line| (line.seq, line.times)) else { continue };
-            if self.rpc.copy_logs(to, &name, lines, max_len) {
-                self.copied.insert(name, (to, last));
+        let Ok(keepers) = requests.read(move |node| find_keepers(node, agents)).await else {
+            return;
+        };
+
+        for (name, keeper) in keepers {
+            let last_sent = match self.copied.get(&name) {
+                Some(progress) if progress.keeper == keeper => progress.last_line,
+                // A new keeper first gets all lines that are in memory.
+                _ => (0, 0),
+            };
+            let lines = self.host.logs().after(&name, last_sent);
+            let Some(newest) = lines.last() else { continue };
+
+            // Without a success the progress stays, so that the lines are sent again.
+            let last_line = (newest.seq, newest.times);
+            if self.rpc.copy_logs(keeper, &name, lines, max_len) {
+                self.copied.insert(name, CopyProgress { keeper, last_line });
             }
+        }
+    }
+
+    fn has_new_lines(&self, name: &Name) -> bool {
+        match self.copied.get(name) {
+            Some(progress) => !self.host.logs().after(name, progress.last_line).is_empty(),
+            None => true,
         }
     }
 
     /// Deletes logs of agents outside `agents`, a day after their last line.
     async fn delete_orphaned_logs(&mut self, agents: BTreeSet<Name>, now: covey_types::Wall) {
         self.copied.retain(|name, _| agents.contains(name));
+
         let host = self.host.clone();
         let _join_result = spawn_blocking(move || host.logs().forget(&agents, now)).await;
     }

@@ -1,8 +1,8 @@
 //! Metrics of this node and its agents: collection, storage and queries.
 //!
 //! A task collects metrics every second. The last fifteen minutes stay in memory
-//! (`covey_node_logic::metrics::Recorder`), and the last month in files. Metrics of
-//! other nodes are queried over the fabric; two members keep a copy for the time a node is off.
+//! (`covey_node_logic::metrics::Recorder`), and the last month in files. The metrics of another
+//! member are queried from that member, or, while it is off, from two members that keep a copy.
 //!
 //! # Invariants
 //!
@@ -12,7 +12,7 @@
 //!
 //! # Out of scope
 //!
-//! Alert rules: `covey_node_logic::metrics`. System metrics: `host`.
+//! Alert rules are in `covey_node_logic::metrics`, and `covey_runner` reads the system's counters.
 
 mod clocks;
 mod copies;
@@ -37,5 +37,4 @@ pub(crate) use query::replica_number;
 pub use query::{
     MetricQuery, MetricResponse, MetricValue, MetricsWindow, SeriesQuery, SeriesSources,
 };
-pub(crate) use reported::TooManyMetrics;
 pub(crate) use store::MetricStore;

@@ -33,9 +33,11 @@ use crate::{base::Base, rpc::NodeRpc, settings::NodeSettings};
 pub(crate) fn start(base: &Base, rpc: &NodeRpc, settings: NodeSettings) -> Traces {
     let traces = Traces::new();
     queries::register(rpc, &traces);
+
     let export_traces = traces.clone();
     base.supervise("trace export", move |base| {
         collector::export(export_traces.clone(), settings.changes(), base.requests, base.inputs)
     });
+
     traces
 }

@@ -1,13 +1,13 @@
 //! Traffic of services: requests, status codes, response times, connections and tokens.
 //!
-//! The gateway by which a request enters the cluster counts it in a [`TrafficMeter`]. Once a second,
-//! a node with traffic sends its counts to all members, as a [`TrafficReport`]. Every node adds the
-//! reports up in a table, which feeds its views, and the metrics of the agents that it runs. Idle
-//! agents cause no report, and have no entry.
+//! The gateway by which a request enters the cluster counts it in a [`TrafficMeter`]. Once a
+//! second, a node with traffic sends its counts to all members, as a [`TrafficReport`]. Every node
+//! adds the reports up in a table, which feeds its views, and the metrics of the agents that it
+//! runs. Idle agents cause no report, and have no entry.
 //!
 //! # Out of scope
 //!
-//! Counting and sending: `serve::gateway`. Series and alerts: `observe::monitor`.
+//! Counting and sending: `serve::gateway`. Series and alerts: `observe::metrics`.
 
 mod meter;
 mod report;

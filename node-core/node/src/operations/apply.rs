@@ -1,4 +1,8 @@
 //! Application of a plan: its comparison with the cluster, and the steps that make both equal.
+//!
+//! A *plan* lists the agents, schedules and secrets that a file asks for, such as a compose file.
+//! `covey_import` makes the plan, and this module carries it out for `covey apply` and the panel.
+//! Everything that could prevent a step is checked before the first step is taken.
 
 pub(crate) mod contents;
 mod error;
@@ -32,7 +36,7 @@ pub struct ImportOutcome {
     pub error: Option<String>,
 }
 
-/// Takes the steps of a plan up to the first failure, also if this future is dropped meanwhile.
+/// Takes the steps of a plan up to the first failure. The steps go on if this future is dropped.
 ///
 /// With `replace`, replaces agents that do not belong to the file. Of the agents and schedules that
 /// the file no longer has, removes only those in `remove`.
@@ -43,7 +47,8 @@ pub(crate) async fn run(
     replace: bool,
     remove: &[Name],
 ) -> Result<Vec<ImportOutcome>, PlanError> {
-    // The classes that a person has seen stay, also if the files have changed since.
+    // A person has seen the mount classes that a plan has already, so these classes are kept even
+    // if the files have changed since.
     if plan.agents.iter().all(|agent| agent.mounts.is_empty()) {
         classify(commands.node(), &mut plan).await?;
     }
@@ -59,8 +64,11 @@ pub(crate) async fn run(
         ImportAction::Remove => remove.contains(&step.name),
     });
 
-    let agents = steps.iter().filter(|step| step.subject == ImportSubject::Agent);
-    let names: Vec<Name> = agents.map(|step| step.name.clone()).collect();
+    let names: Vec<Name> = steps
+        .iter()
+        .filter(|step| step.subject == ImportSubject::Agent)
+        .map(|step| step.name.clone())
+        .collect();
     let node = commands.node().clone();
     let work = async move { Ok(steps::take(&*commands, &plan, &contents, steps).await) };
     running.run(&node, names, Box::pin(work)).await
@@ -79,6 +87,7 @@ fn check(comparison: &ImportComparison, replace: bool) -> Result<(), PlanError> 
     if !comparison.obstacles.is_empty() {
         return Err(PlanError::Blocked { obstacles: comparison.obstacles.clone() });
     }
+
     Ok(())
 }
 
@@ -94,5 +103,6 @@ async fn create_folders(plan: &ImportPlan) -> Result<(), PlanError> {
             return Err(PlanError::Folder { path, source });
         }
     }
+
     Ok(())
 }

@@ -1,4 +1,8 @@
 //! History, restore and export of the data folders of agents.
+//!
+//! The cluster takes snapshots of each data folder by itself. This module has what a person does
+//! with them through `covey data` or the panel: list and compare them, download or restore their
+//! files, and export an agent to a plain folder from which another cluster can import it.
 
 pub(crate) mod edits;
 mod error;

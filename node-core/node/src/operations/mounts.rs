@@ -1,6 +1,8 @@
 //! Refusal of edits after which a service would find a mount empty.
+//!
+//! Only the computer with the mounted folders can tell whether they have files, so it is asked
+//! whenever an edit changes the mounts of an agent.
 
-use covey_node_logic::Node;
 use covey_types::agent::AgentSpec;
 
 use crate::{NodeHandle, work::mounts::MountsQuery};
@@ -8,16 +10,24 @@ use crate::{NodeHandle, work::mounts::MountsQuery};
 /// Describes a mounted folder whose files a service would no longer find after an edit to `spec`,
 /// with the remedy.
 ///
-/// A computer that does not respond refuses nothing: it may be lost, and the edit be the way out.
+/// If the computer does not respond, the edit is allowed: the computer may be lost, and the edit
+/// may be the only way to run the agent again.
 pub(crate) async fn abandoned_folder(handle: &NodeHandle, spec: &AgentSpec) -> Option<String> {
     let query = MountsQuery::new(spec)?;
+
     let name = spec.name.clone();
-    let read = move |node: &Node| {
-        let present = node.spec(&name)?;
-        let host = node.running_instance(present).map(|(_, host)| host);
-        Some((MountsQuery::new(present)?, host.or_else(|| node.preferred_node(&name))))
-    };
-    let (present, home) = handle.read(read).await.ok()??;
+    let found = handle
+        .read(move |node| {
+            let present = node.spec(&name)?;
+            let home = match node.running_instance(present) {
+                Some((_, host)) => Some(host),
+                None => node.preferred_node(&name),
+            };
+            Some((MountsQuery::new(present)?, home))
+        })
+        .await;
+
+    let Ok(Some((present, home))) = found else { return None };
     if present == query {
         return None;
     }

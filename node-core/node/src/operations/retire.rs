@@ -10,7 +10,7 @@ pub(crate) mod precondition;
 
 use covey_cluster_logic::{cluster_state::ClusterState, tasks::TaskPayload};
 use covey_node_logic::{
-    Command, Node,
+    Command,
     node::{NodeState, NodeView},
     problems::Operation,
 };
@@ -58,8 +58,14 @@ pub enum RetirementObstacleKind {
 }
 
 impl RetirementObstacle {
-    fn new(kind: RetirementObstacleKind, name: Option<&Name>, text: String) -> Self {
-        Self { kind, name: name.cloned(), text }
+    /// Creates an obstacle that concerns the member as a whole.
+    fn new(kind: RetirementObstacleKind, text: String) -> Self {
+        Self { kind, name: None, text }
+    }
+
+    /// Creates an obstacle that concerns the agent or the schedule `name`.
+    fn about(kind: RetirementObstacleKind, name: &Name, text: String) -> Self {
+        Self { kind, name: Some(name.clone()), text }
     }
 }
 
@@ -69,44 +75,46 @@ pub(crate) async fn preview(
     id: NodeId,
 ) -> Result<RetirementView, RetireError> {
     let views = handle.view_now().await?;
-    let member = views.nodes.iter().find(|node| node.id == id);
-    let member = member.ok_or(RetireError::UnknownNode { node: id })?;
-    let hosted = views.agents.iter().filter(|agent| agent.should_run && agent.node == Some(id));
-    let agents: Vec<Name> = hosted.map(|agent| agent.id.clone()).collect();
+    let Some(member) = views.nodes.iter().find(|node| node.id == id) else {
+        return Err(RetireError::UnknownNode { node: id });
+    };
+
+    let agents = views
+        .agents
+        .iter()
+        .filter(|agent| agent.should_run && agent.node == Some(id))
+        .map(|agent| agent.id.clone())
+        .collect();
     let mut view = RetirementView { agents, data: Vec::new(), snapshots: 0, obstacles: Vec::new() };
     if let Some(text) = unavailability(member, &views) {
-        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Computer, None, text));
+        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Computer, text));
         return Ok(view);
     }
 
-    let mut stranded = view.agents.clone();
-    let retain_stranded = move |node: &Node| {
-        stranded.retain(|name| !node.has_other_node(name, id));
-        stranded
-    };
-    for name in handle.read(retain_stranded).await? {
-        let text = format!("No other computer can run {name} now");
-        let kind = RetirementObstacleKind::Agent;
-        view.obstacles.push(RetirementObstacle::new(kind, Some(&name), text));
-    }
+    view.obstacles.extend(stranded_agents(handle, id, view.agents.clone()).await?);
     view.obstacles.extend(bound_work(handle, member, &views).await?);
+
     for sole in last_copies::sole_snapshots(handle, id).await? {
         if !sole.has_keeper() {
             let text = format!("No other computer may store the snapshots of {}", sole.agent);
             let kind = RetirementObstacleKind::Data;
-            view.obstacles.push(RetirementObstacle::new(kind, Some(&sole.agent), text));
+            view.obstacles.push(RetirementObstacle::about(kind, &sole.agent, text));
         }
         view.snapshots += sole.count();
         view.data.push(sole.agent);
     }
-    // Without a response, the evacuation fails later.
+
+    // A missing response is ignored here, because it fails the retirement at a later step.
     view.obstacles.extend(last_copies::stashes(handle, id).await.unwrap_or_default());
+
     let group = handle.primitives().wait_for_group().await?;
     view.obstacles.extend(group.read_tasks(|state| bound_schedules(state, member)));
+
     if other_admin(&views, id).is_none() {
         let text = "No other computer that is on has the role Admin".to_owned();
-        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Admin, None, text));
+        view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Admin, text));
     }
+
     Ok(view)
 }
 
@@ -116,6 +124,7 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
     refuse_obstacles(obstacles)?;
 
     drain::move_agents(handle, node, agents).await?;
+
     // A pin to a removed member would show as a preference that can never be met.
     let views = handle.view_now().await?;
     for agent in &views.agents {
@@ -123,6 +132,7 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
             handle.execute(Command::MoveAgent { name: agent.id.clone(), to: None }).await?;
         }
     }
+
     last_copies::evacuate(handle, node).await?;
     precondition::check(handle, Operation::Retire(node), false).await?;
 
@@ -133,31 +143,42 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
         return Err(RetireError::HandOverIncomplete { agents: rest.agents });
     }
     if !rest.data.is_empty() {
-        let risk = |name| format!("Some snapshots of {name} are on no other computer yet");
-        return Err(RetireError::DataAtRisk { risks: rest.data.iter().map(risk).collect() });
+        let risks = rest
+            .data
+            .iter()
+            .map(|name| format!("Some snapshots of {name} are on no other computer yet"))
+            .collect();
+        return Err(RetireError::DataAtRisk { risks });
     }
+
     if node == handle.id() { remove_self(handle).await } else { remove_other(handle, node).await }
 }
 
+/// Asks another member to leave, and revokes its certificate if it does not.
 async fn remove_other(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
     if drain::dismiss(handle, member).await? {
         return Ok(());
     }
+
     // An admin that stays may be retiring this node at the same time.
     if handle.read(move |node| node.role_of(member) == Some(Role::Admin)).await? {
         let risk = "The computer did not confirm, and may be retiring this one".to_owned();
         return Err(RetireError::DataAtRisk { risks: vec![risk] });
     }
+
     Ok(handle.execute(Command::Revoke { node: member }).await?)
 }
 
+/// Has another admin revoke the certificate of this node, and then leaves the cluster.
 async fn remove_self(handle: &NodeHandle) -> Result<(), RetireError> {
     let views = handle.view_now().await?;
     let admin = other_admin(&views, handle.id()).ok_or(RetireError::NoOtherAdmin)?;
+
     drain::transfer_vote(handle).await;
     if !request_revocation(&handle.parts.net, admin).await {
         return Err(RetireError::NoOtherAdmin);
     }
+
     Ok(handle.execute(Command::Retire).await?)
 }
 
@@ -178,10 +199,36 @@ fn unavailability(member: &NodeView, views: &Views) -> Option<String> {
     }
 }
 
+/// Returns a live admin other than `member`.
 fn other_admin(views: &Views, member: NodeId) -> Option<NodeId> {
-    let is_live_admin =
-        |node: &&NodeView| node.role == Role::Admin && node.state == NodeState::Alive;
-    views.nodes.iter().filter(is_live_admin).map(|node| node.id).find(|id| *id != member)
+    views
+        .nodes
+        .iter()
+        .find(|node| {
+            node.id != member && node.role == Role::Admin && node.state == NodeState::Alive
+        })
+        .map(|node| node.id)
+}
+
+/// Returns an obstacle for each of `agents` that no computer other than `member` can run.
+async fn stranded_agents(
+    handle: &NodeHandle,
+    member: NodeId,
+    mut agents: Vec<Name>,
+) -> Result<Vec<RetirementObstacle>, RetireError> {
+    let stranded = handle
+        .read(move |node| {
+            agents.retain(|name| !node.has_other_node(name, member));
+            agents
+        })
+        .await?;
+
+    let mut obstacles = Vec::new();
+    for name in stranded {
+        let text = format!("No other computer can run {name} now");
+        obstacles.push(RetirementObstacle::about(RetirementObstacleKind::Agent, &name, text));
+    }
+    Ok(obstacles)
 }
 
 /// Returns the stopped agents that run only on a member, and the results that it cannot pass on.
@@ -193,27 +240,29 @@ async fn bound_work(
     let computer = &member.name;
     let mut obstacles = Vec::new();
     for agent in &views.agents {
-        let name = agent.id.clone();
-        let is_bound = move |node: &Node| node.spec(&name).is_some_and(|spec| spec.is_pinned());
-        if !agent.should_run && agent.pin == Some(member.id) && handle.read(is_bound).await? {
-            let text = format!(
-                "The stopped agent {} runs only on {computer}: move or remove it",
-                agent.id
-            );
-            obstacles.push(RetirementObstacle::new(
-                RetirementObstacleKind::Agent,
-                Some(&agent.id),
-                text,
-            ));
+        if agent.should_run || agent.pin != Some(member.id) {
+            continue;
+        }
+
+        let id = agent.id.clone();
+        let is_pinned =
+            handle.read(move |node| node.spec(&id).is_some_and(|spec| spec.is_pinned())).await?;
+        if is_pinned {
+            let name = &agent.id;
+            let text =
+                format!("The stopped agent {name} runs only on {computer}: move or remove it");
+            obstacles.push(RetirementObstacle::about(RetirementObstacleKind::Agent, name, text));
         }
     }
 
     if member.this && !last_copies::undelivered_results(handle, member.id).await.is_empty() {
         let text = format!(
-            "Results of jobs may be only on {computer}: retire it from another computer, which copies them"
+            "Results of jobs may be only on {computer}: retire it from another computer, which \
+             copies them"
         );
-        obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Data, None, text));
+        obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Data, text));
     }
+
     Ok(obstacles)
 }
 
@@ -223,6 +272,7 @@ fn bound_schedules(state: &ClusterState, member: &NodeView) -> Vec<RetirementObs
     let mut obstacles = Vec::new();
     for (name, schedule) in state.schedules().iter() {
         let TaskPayload::Job(job) = &schedule.plan.task.payload else { continue };
+
         let text = if job.node == Some(member.id) {
             format!("The schedule {name} runs only on {computer}")
         } else if job.send.is_some() && schedule.owner == member.id {
@@ -230,7 +280,8 @@ fn bound_schedules(state: &ClusterState, member: &NodeView) -> Vec<RetirementObs
         } else {
             continue;
         };
-        obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Schedule, Some(name), text));
+        obstacles.push(RetirementObstacle::about(RetirementObstacleKind::Schedule, name, text));
     }
+
     obstacles
 }

@@ -1,4 +1,7 @@
 //! Asynchronous calls, whose results the callers fetch later.
+//!
+//! A caller that does not want to wait gets an [`AsyncHandle`] at once, and asks the same node for
+//! the result later. Results are kept in memory only, and are evicted by age, number and size.
 
 use std::{
     collections::{HashMap, VecDeque},
@@ -42,8 +45,12 @@ impl FromStr for AsyncHandle {
     type Err = AsyncHandleError;
 
     fn from_str(text: &str) -> Result<Self, AsyncHandleError> {
-        let number = (text.len() == 16).then(|| u64::from_str_radix(text, 16).ok()).flatten();
-        number.map(|number| Self(number.to_be_bytes())).ok_or(AsyncHandleError)
+        if text.len() != 16 {
+            return Err(AsyncHandleError);
+        }
+
+        let number = u64::from_str_radix(text, 16).map_err(|_| AsyncHandleError)?;
+        Ok(Self(number.to_be_bytes()))
     }
 }
 
@@ -58,10 +65,19 @@ pub(crate) struct AsyncCalls(Arc<Mutex<AsyncState>>);
 
 #[derive(Debug, Default)]
 struct AsyncState {
+    /// Pending and completed calls.
     calls: HashMap<AsyncHandle, watch::Receiver<AsyncResult>>,
-    /// Completed calls in order of completion: handle, time of completion, and size of the result.
-    completed: VecDeque<(AsyncHandle, Instant, usize)>,
+    /// Completed calls, oldest first. Only these can be evicted.
+    completed: VecDeque<CompletedCall>,
     /// Total size of the stored results, in bytes.
+    len: usize,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct CompletedCall {
+    handle: AsyncHandle,
+    completed_at: Instant,
+    /// Size of the result, in bytes.
     len: usize,
 }
 
@@ -73,6 +89,7 @@ impl AsyncCalls {
         if state.calls.len() >= MAX_ASYNC_CALLS {
             return None;
         }
+
         let (sender, receiver) = watch::channel(None);
         state.calls.insert(handle, receiver);
         Some(ResultSlot { calls: self.clone(), handle, result: sender })
@@ -89,11 +106,13 @@ impl AsyncCalls {
             state.evict();
             state.calls.get(&handle)?.clone()
         };
+
         match timeout(wait, receiver.wait_for(Option::is_some)).await {
             Ok(Ok(result)) => Some(result.clone()),
             // The node is stopping, so the call never ends.
             Ok(Err(_)) => None,
-            Err(_) => Some(None),
+            // The call is still pending.
+            Err(_elapsed) => Some(None),
         }
     }
 }
@@ -109,11 +128,20 @@ pub(crate) struct ResultSlot {
 impl ResultSlot {
     /// Stores the result.
     pub(crate) fn store(self, result: Result<CallReply, AgentCallError>) {
-        let len = result.as_ref().map_or_else(AgentCallError::size, |reply| reply.value.len());
+        let len = match &result {
+            Ok(reply) => reply.value.len(),
+            Err(error) => error.size(),
+        };
+
         let mut state = self.calls.0.lock();
-        state.completed.push_back((self.handle, Instant::now(), len));
+        state.completed.push_back(CompletedCall {
+            handle: self.handle,
+            completed_at: Instant::now(),
+            len,
+        });
         state.len += len;
         drop(state);
+
         self.result.send_replace(Some(result));
     }
 }
@@ -121,15 +149,15 @@ impl ResultSlot {
 impl AsyncState {
     /// Removes expired results, and the oldest ones beyond the limits.
     fn evict(&mut self) {
-        while let Some((_, at, _)) = self.completed.front()
-            && (self.calls.len() >= MAX_ASYNC_CALLS
-                || self.len > MAX_STORED_LEN
-                || at.elapsed() > RESULT_TTL)
-        {
-            if let Some((handle, _, len)) = self.completed.pop_front() {
-                self.calls.remove(&handle);
-                self.len -= len;
+        while let Some(&oldest) = self.completed.front() {
+            let is_full = self.calls.len() >= MAX_ASYNC_CALLS || self.len > MAX_STORED_LEN;
+            if !is_full && oldest.completed_at.elapsed() <= RESULT_TTL {
+                break;
             }
+
+            self.completed.pop_front();
+            self.calls.remove(&oldest.handle);
+            self.len -= oldest.len;
         }
     }
 }

@@ -14,8 +14,8 @@ pub struct RpcCall {
     pub method: Arc<str>,
     /// Parameters as JSON.
     pub params: Bytes,
-    /// Timeout of the caller, fail-overs included. If `handling_timeout` is set, it covers only the time
-    /// until the agent begins the call.
+    /// Timeout of the caller, fail-overs included. If `handling_timeout` is set, it covers only the
+    /// time until the agent begins the call.
     pub timeout: Duration,
     /// Timeout for the agent from the moment it begins the call. Requires a `key`, under which the
     /// call continues even without a waiting caller.

@@ -1,4 +1,7 @@
 //! Errors of agent calls.
+//!
+//! An `RpcFault` is what the called node sends back in a frame. The calling node turns it into an
+//! [`AgentCallError`], which also covers the failures that occur before and between the nodes.
 
 use bytes::Bytes;
 use covey_cluster_logic::call_limits;
@@ -8,8 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::MAX_BODY_LEN;
 use crate::call_limits::Outcome;
 
-/// Error of an agent call; [`AgentCallError::may_have_run`] reports whether the agent may still have
-/// executed the call.
+/// Error of an agent call; [`AgentCallError::may_have_run`] reports whether the agent may still
+/// have executed the call.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AgentCallError {
     /// No agent has this name.
@@ -37,7 +40,7 @@ pub enum AgentCallError {
     /// Too many calls are pending for the agent or its node: retry later.
     #[error("{name} has too many calls waiting")]
     Busy { name: Name },
-    /// The guard of this node rejected the call.
+    /// A call limit of this node rejected the call, such as a rate limit or a circuit breaker.
     #[error(transparent)]
     Guarded(#[from] Box<call_limits::GuardError>),
     /// The role of this node does not allow calls.
@@ -64,7 +67,7 @@ pub enum AgentCallError {
     /// Another call to this agent already used the key: choose a new key for each call.
     #[error("the idempotency key belongs to another call of {name}")]
     KeyReused { name: Name },
-    /// The key is not 1 to 64 bytes long, or is missing although `handling` requires one.
+    /// The key is not 1 to 64 bytes long, or is missing although `handling_timeout` requires one.
     #[error("a key has 1 to {} bytes", super::RpcCall::MAX_KEY_LEN)]
     BadKey,
     /// This node stopped.
@@ -96,15 +99,21 @@ impl AgentCallError {
             | Self::TooBig => false,
         }
     }
+
+    /// Size of the agent's error in bytes; zero for other errors.
+    pub(super) fn size(&self) -> usize {
+        if let Self::Agent { message, data, .. } = self { message.len() + data.len() } else { 0 }
+    }
 }
 
-/// Classifies the result of a call for the guard: success, failure of the agent, or neither.
+/// Classifies the result of a call for the call limits: success, failure of the agent, or neither.
 pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
     let Err(error) = result else {
         return Outcome { result: call_limits::CallResult::Succeeded, ran: true };
     };
-    let ran = error.may_have_run();
-    let result = match error {
+
+    let verdict = match error {
+        // An agent that rejects a wrong call works as it should.
         AgentCallError::Agent { code, .. } if is_callers_mistake(*code) => {
             call_limits::CallResult::Succeeded
         }
@@ -127,7 +136,8 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
         | AgentCallError::BadKey
         | AgentCallError::NodeStopped => call_limits::CallResult::Inconclusive,
     };
-    Outcome { result, ran }
+
+    Outcome { result: verdict, ran: error.may_have_run() }
 }
 
 /// Failure reported by the called node; part of a frame.
@@ -160,13 +170,6 @@ pub(crate) enum RpcFault {
     KeyReused,
 }
 
-impl AgentCallError {
-    /// Size of the agent's error in bytes; zero for other errors.
-    pub(super) fn size(&self) -> usize {
-        if let Self::Agent { message, data, .. } = self { message.len() + data.len() } else { 0 }
-    }
-}
-
 impl RpcFault {
     /// Size of the agent's error in bytes; zero for faults of the node.
     pub(super) fn size(&self) -> usize {
@@ -176,17 +179,16 @@ impl RpcFault {
     /// Converts a fault of `node` into the error for the caller; `None` if the call was not
     /// executed and should go to another node.
     pub(super) fn into_error(self, name: &Name, node: NodeId) -> Option<AgentCallError> {
-        let name = || name.clone();
         Some(match self {
             Self::NotHere => return None,
-            Self::Busy => AgentCallError::Busy { name: name() },
+            Self::Busy => AgentCallError::Busy { name: name.clone() },
             Self::Refused => AgentCallError::Refused,
             Self::TooBig => AgentCallError::AnswerTooBig,
-            Self::Crashed => AgentCallError::Crashed { name: name(), node },
-            Self::TimedOut => AgentCallError::TimedOut { name: name(), node },
+            Self::Crashed => AgentCallError::Crashed { name: name.clone(), node },
+            Self::TimedOut => AgentCallError::TimedOut { name: name.clone(), node },
             Self::Agent { code, message, data } => AgentCallError::Agent { code, message, data },
             Self::NotJson => AgentCallError::NotJson,
-            Self::KeyReused => AgentCallError::KeyReused { name: name() },
+            Self::KeyReused => AgentCallError::KeyReused { name: name.clone() },
         })
     }
 }

@@ -1,4 +1,8 @@
 //! Frames between nodes: version, head, and body.
+//!
+//! A frame is one message of the RPC layer: a version byte, an encoded `FrameHead`, and a body
+//! that fills the rest. The body is passed on as it is, so that parameters and results are not
+//! copied when a frame is decoded.
 
 use bytes::Bytes;
 use covey_cluster_logic::call_limits::BreakerChange;
@@ -115,6 +119,7 @@ pub(super) fn decode(frame: &Bytes) -> Result<(FrameHead<'_>, Bytes), DecodeErro
     if *version != VERSION {
         return Err(DecodeError::Version(*version));
     }
+
     let (head, body) = wire::take(rest)?;
     Ok((head, frame.slice_ref(body)))
 }

@@ -1,4 +1,7 @@
-//! Transfer of stored responses in a hand-off, so that a retry after the move is not executed again.
+//! Transfer of stored responses in a hand-off, the planned move of an agent to another node.
+//!
+//! A node remembers the responses to calls with an idempotency key. The new node of an agent
+//! fetches them from the old node, so that a retry after the move is not executed again (C4).
 
 use std::time::Duration;
 
@@ -54,22 +57,25 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         });
     }
 
-    /// Fetches the stored responses of an agent from the source of its hand-off. The hand-off cannot
-    /// be undone at this point, so a failure has the effect of a crash of the source.
+    /// Fetches the stored responses of an agent from the source of its hand-off. The hand-off
+    /// cannot be undone at this point, so a failure has the effect of a crash of the source.
     pub(crate) async fn fetch_responses(&self, source: NodeId, agent: &Name) {
-        let transfer = async {
-            let mut query = ResponsesQuery { agent: agent.clone(), after: String::new() };
-            while let Some(page) = self.query(source, &query).await {
-                let Some(last) = page.last() else { return true };
-                query.after.clone_from(&last.key);
-                for response in page {
-                    self.shared.window.import(agent, response);
-                }
-            }
-            false
-        };
-        if timeout(ResponsesQuery::TIMEOUT, transfer).await != Ok(true) {
+        if timeout(ResponsesQuery::TIMEOUT, self.import_pages(source, agent)).await != Ok(true) {
             tracing::warn!(%agent, peer = ?source, "stored responses did not move with the agent");
+        }
+    }
+
+    /// Imports all pages of stored responses; returns `false` if `source` fails to send a page.
+    async fn import_pages(&self, source: NodeId, agent: &Name) -> bool {
+        let mut query = ResponsesQuery { agent: agent.clone(), after: String::new() };
+        loop {
+            let Some(page) = self.query(source, &query).await else { return false };
+            let Some(last) = page.last() else { return true };
+
+            query.after.clone_from(&last.key);
+            for response in page {
+                self.shared.window.import(agent, response);
+            }
         }
     }
 }

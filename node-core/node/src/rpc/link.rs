@@ -1,4 +1,7 @@
 //! Pending requests between this node and one peer.
+//!
+//! A link is bookkeeping, not a connection. It matches the responses of a peer to the waiting
+//! callers by request id, and limits the calls in progress in both directions (C2).
 
 use std::{
     collections::HashMap,
@@ -41,6 +44,7 @@ pub(super) enum PeerResponse {
 pub(super) struct PeerLink {
     /// Id of the next request to the peer.
     next_id: AtomicU64,
+    /// Callers that wait for a response, by request id.
     pending: Mutex<HashMap<u64, oneshot::Sender<PeerResponse>>>,
     /// Number of the peer's calls in progress on this node.
     served_calls: AtomicUsize,
@@ -60,9 +64,11 @@ impl PeerLink {
         if pending.len() >= MAX_AWAITED_CALLS {
             return None;
         }
+
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         pending.insert(id, sender);
         drop(pending);
+
         Some(PendingCall { link: Arc::clone(self), id, response })
     }
 
@@ -70,7 +76,7 @@ impl PeerLink {
     pub(super) fn complete(&self, id: u64, response: PeerResponse) {
         let sender = self.pending.lock().remove(&id);
         if let Some(sender) = sender {
-            drop(sender.send(response));
+            let _ = sender.send(response);
         }
     }
 
@@ -86,7 +92,8 @@ impl PeerLink {
         let permit = AdmittedCall { link: Arc::clone(self), len };
         let calls = self.served_calls.fetch_add(1, Ordering::Relaxed);
         let bytes = self.served_len.fetch_add(len, Ordering::Relaxed);
-        (calls < MAX_SERVED_CALLS && bytes < MAX_SERVED_LEN).then_some(permit)
+
+        if calls < MAX_SERVED_CALLS && bytes < MAX_SERVED_LEN { Some(permit) } else { None }
     }
 }
 

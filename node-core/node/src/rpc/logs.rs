@@ -1,7 +1,12 @@
 //! Logs of agents: requests to the nodes that have lines, and replication to another node.
+//!
+//! The lines of an agent are stored on the node that ran it. That node sends copies to one other
+//! node, so that the log can still be read after it has failed. If the lines do not fit into a
+//! frame, the newest are sent.
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use covey_types::{
     Name, NodeId,
     agent::{LogFilter, LogLine},
@@ -38,16 +43,21 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if node == self.shared.id {
             return Ok(self.read_logs(name.clone(), lines, stored.cloned()).await);
         }
+
         let deadline = Instant::now() + timeout;
         let head = |id| FrameHead::Logs { id, name: name.as_str(), lines, stored: stored.cloned() };
         match self.request(node, name, head, &[], deadline).await {
-            Ok(PeerResponse::Lines(lines)) => {
-                let with_node = |line: LogLine| LogLine { node: line.node.or(Some(node)), ..line };
-                Ok(lines.into_iter().map(with_node).collect())
+            Ok(PeerResponse::Lines(mut lines)) => {
+                // A line that names no other node was written on the node that responds.
+                for line in &mut lines {
+                    line.node = line.node.or(Some(node));
+                }
+                Ok(lines)
             }
-            Ok(PeerResponse::Fault(fault)) => Err(fault
-                .into_error(name, node)
-                .unwrap_or_else(|| AgentCallError::Unknown { name: name.clone() })),
+            Ok(PeerResponse::Fault(fault)) => match fault.into_error(name, node) {
+                Some(error) => Err(error),
+                None => Err(AgentCallError::Unknown { name: name.clone() }),
+            },
             Ok(PeerResponse::Value(..)) => Err(AgentCallError::Lost { node }),
             Err(FailedAttempt::Permanent(error)) => Err(error),
             Err(FailedAttempt::Undelivered(_)) => {
@@ -65,10 +75,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         lines: Vec<LogLine>,
         max_len: usize,
     ) -> bool {
-        let body = wire::to_bytes(&newest_lines(lines, max_len)).ok();
         let head = FrameHead::LogCopies { name: name.as_str() };
-        let frame = body.and_then(|body| frame::encode(&head, &body));
-        frame.is_some_and(|frame| self.send(to, frame).is_ok())
+        let Some(frame) = encode_lines(&head, lines, max_len) else { return false };
+
+        self.send(to, frame).is_ok()
     }
 
     /// Responds to the request `id` of the peer `from` for the log lines of an agent.
@@ -82,17 +92,20 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) {
         let link = self.link(from);
         let Some(permit) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };
+
         let rpc = self.clone();
         self.spawn(async move {
             if !rpc.shared.agents.may_read_log(&name, from).await {
                 return rpc.refuse(from, id, RpcFault::Refused);
             }
-            let lines = newest_lines(rpc.read_logs(name, lines, stored).await, MAX_BODY_LEN);
-            let body = wire::to_bytes(&lines).ok();
-            let frame = body.and_then(|body| frame::encode(&FrameHead::Lines { id }, &body));
+
+            let found = rpc.read_logs(name, lines, stored).await;
+            let frame = encode_lines(&FrameHead::Lines { id }, found, MAX_BODY_LEN);
             if let Some(frame) = frame {
                 rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT).await;
             }
+
+            // The request counts against the limits of the peer until its response is sent.
             drop(permit);
         });
     }
@@ -102,22 +115,31 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let agents = self.shared.agents.clone();
         let lines = usize::try_from(lines.min(MAX_LOG_LINES)).unwrap_or_default();
         let _permit = if stored.is_some() { READ_PERMITS.acquire().await.ok() } else { None };
+
         let read = spawn_blocking(move || agents.logs(&name, lines, stored.as_ref()));
         // Fails only while the runtime ends.
         read.await.unwrap_or_default()
     }
 }
 
+/// Encodes a frame whose body has the newest `lines` that fit into `max_len` bytes.
+fn encode_lines(head: &FrameHead<'_>, lines: Vec<LogLine>, max_len: usize) -> Option<Bytes> {
+    let body = wire::to_bytes(&newest_lines(lines, max_len)).ok()?;
+    frame::encode(head, &body)
+}
+
 /// Returns the newest lines that fit into `max_len` bytes, oldest first.
-fn newest_lines(mut lines: Vec<LogLine>, mut max_len: usize) -> Vec<LogLine> {
-    let count = lines
-        .iter()
-        .rev()
-        .take_while(|line| {
-            max_len = max_len.saturating_sub(line.text.len() + LOG_LINE_OVERHEAD);
-            max_len > 0
-        })
-        .count();
+fn newest_lines(mut lines: Vec<LogLine>, max_len: usize) -> Vec<LogLine> {
+    let mut len = 0;
+    let mut count = 0;
+    for line in lines.iter().rev() {
+        len += line.text.len() + LOG_LINE_OVERHEAD;
+        if len >= max_len {
+            break;
+        }
+        count += 1;
+    }
+
     lines.drain(..lines.len() - count);
     lines
 }

@@ -1,11 +1,13 @@
 //! Calling side of agent messages, and updates of routes and peers by the driver.
+//!
+//! A call first passes the *guard*, which applies this node's rate limits and circuit breakers. It
+//! then follows the *route* of the agent, the node and instance behind its name, and is sent again
+//! on a new route for as long as no agent has received it. The *driver*, the event loop of the
+//! node, keeps the routes and the roles up to date. The *fabric* is the network of the members.
 
 use std::{
     collections::BTreeMap,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, atomic::Ordering},
     time::Duration,
 };
 
@@ -63,11 +65,13 @@ pub(super) struct RpcShared<A, W> {
     pub(super) guard: Guard,
     /// Roles of this node and of the members admitted to the fabric.
     roles: watch::Sender<BTreeMap<NodeId, Role>>,
+    /// Queue to the driver, for callers that wait for a route.
     route_requests: mpsc::Sender<RouteRequest>,
     pub(super) queries: Handlers<QueryHandler>,
     runtime: Handle,
     /// Calls and queries that this node serves.
     tasks: TaskSet,
+    /// Recent responses by idempotency key.
     pub(super) window: KeyWindow,
 }
 
@@ -78,7 +82,10 @@ pub(crate) type MessageCounts = BTreeMap<NodeId, (u64, u64)>;
 const TRANSFER_MARGIN: Duration = Duration::from_secs(1);
 
 /// Response, with the signature of its node if requested.
-type SignedValue = (Bytes, Option<NodeSignature>);
+struct SignedValue {
+    value: Bytes,
+    signature: Option<NodeSignature>,
+}
 
 /// Failure of one attempt of a call.
 pub(super) enum FailedAttempt {
@@ -125,20 +132,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         // A call to a local agent may complete without suspending. Yields now and then, so that a
         // loop of such calls does not starve other tasks.
         consume_budget().await;
+
         let start = Instant::now();
         let deadline = start + call.timeout;
-        if call.params.len() > MAX_BODY_LEN {
-            return Err(AgentCallError::TooBig);
-        }
-        if call.key.as_ref().is_some_and(|key| !(1..=RpcCall::MAX_KEY_LEN).contains(&key.len())) {
-            return Err(AgentCallError::BadKey);
-        }
-        if call.handling_timeout.is_some() && call.key.is_none() {
-            return Err(AgentCallError::BadKey);
-        }
-        if !self.may_call() {
-            return Err(AgentCallError::Refused);
-        }
+        self.check(&call)?;
+
         let (permit, breaker_change) = self
             .shared
             .guard
@@ -146,12 +144,31 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             .await
             .map_err(Box::new)?;
         self.publish_breaker_change(&call.name, breaker_change);
+
         let result = self.execute(&call, deadline).await;
         let end = Instant::now();
         let breaker_change = permit.finish(error::outcome(&result), end);
         self.publish_breaker_change(&call.name, breaker_change);
-        let ((value, signature), Route { node, epoch, .. }) = result?;
+
+        let (SignedValue { value, signature }, Route { node, epoch, .. }) = result?;
         Ok(CallReply { value, node, epoch, took: end.duration_since(start), signature })
+    }
+
+    /// Rejects a call that is malformed, or that the role of this node does not allow.
+    fn check(&self, call: &RpcCall) -> Result<(), AgentCallError> {
+        if call.params.len() > MAX_BODY_LEN {
+            return Err(AgentCallError::TooBig);
+        }
+
+        let is_key_valid = match &call.key {
+            Some(key) => (1..=RpcCall::MAX_KEY_LEN).contains(&key.len()),
+            None => call.handling_timeout.is_none(),
+        };
+        if !is_key_valid {
+            return Err(AgentCallError::BadKey);
+        }
+
+        if self.may_call() { Ok(()) } else { Err(AgentCallError::Refused) }
     }
 
     /// Executes a call that passed the guard. Returns the response and the route.
@@ -164,10 +181,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             Some(route) => route,
             None => self.request_route(&call.name, PreviousAttempt::Nothing, deadline).await?,
         };
+
         loop {
             if call.latest.is_some_and(|latest| latest < route.epoch) {
                 return Err(AgentCallError::Stopped { name: call.name.clone() });
             }
+
             match self.attempt(route, call, deadline).await {
                 Ok(value) => return Ok((value, route)),
                 Err(FailedAttempt::Permanent(error)) => return Err(error),
@@ -180,23 +199,19 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Publishes a state change of the circuit breaker for an agent to all peers. A peer that
     /// misses the change opens its breaker by the failures of its own calls.
-    fn publish_breaker_change(&self, name: &Name, turn: Option<BreakerChange>) {
-        let Some(turn) = turn else { return };
-        tracing::info!(agent = %name, ?turn, "breaker turned");
-        self.shared.guard.queue_breaker_event(name, turn);
-        self.broadcast_breaker_change(name, turn);
+    fn publish_breaker_change(&self, name: &Name, change: Option<BreakerChange>) {
+        let Some(change) = change else { return };
+
+        tracing::info!(agent = %name, turn = ?change, "breaker turned");
+        self.shared.guard.queue_breaker_event(name, change);
+        self.broadcast_breaker_change(name, change);
     }
 
     fn broadcast_breaker_change(&self, name: &Name, change: BreakerChange) {
-        let Some(frame) = frame::encode(&FrameHead::Breaker { name: name.as_str(), change }, &[])
-        else {
-            return;
-        };
-        let peers: Vec<NodeId> = {
-            let links = self.shared.links.read();
-            links.keys().copied().filter(|peer| *peer != self.shared.id).collect()
-        };
-        for peer in peers {
+        let head = FrameHead::Breaker { name: name.as_str(), change };
+        let Some(frame) = frame::encode(&head, &[]) else { return };
+
+        for peer in self.peers() {
             if let Err(unsent) = self.send(peer, frame.clone()) {
                 tracing::debug!(
                     ?peer,
@@ -213,15 +228,17 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 
     /// Closes the circuit breaker of `name`, or all of them, here and on reachable nodes. Returns
-    /// the names whose breaker was not closed here.
+    /// the names whose breakers this call has closed on this node.
     pub(crate) fn reset_breakers(&self, name: Option<&Name>) -> Vec<Name> {
         let closed_names = self.shared.guard.reset(name);
+
         // The breaker of `name` may be open only on other nodes.
         let remote_only = name.filter(|name| !closed_names.contains(name));
         for name in closed_names.iter().chain(remote_only) {
             self.shared.guard.queue_reset_event(name);
             self.broadcast_breaker_change(name, BreakerChange::Closed);
         }
+
         closed_names
     }
 
@@ -253,9 +270,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let frame = frame::encode(&FrameHead::Ask { id: pending.id }, query)?;
         self.shared.transport.send(node, frame).ok()?;
         link.sent.fetch_add(1, Ordering::Relaxed);
+
         match timeout_at(Instant::now() + timeout, &mut pending.response).await {
             Ok(Ok(PeerResponse::Value(value, _))) => Some(value),
-            Ok(Ok(PeerResponse::Fault(_) | PeerResponse::Lines(_)) | Err(_)) | Err(_) => None,
+            _ => None,
         }
     }
 
@@ -269,30 +287,36 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let Route { node, epoch, token: _ } = route;
         let name = &call.name;
         let limits = CallLimits { until: deadline, handling: call.handling_timeout };
+
         let result = if node == self.shared.id {
-            self.deliver_message(name, epoch, call.into(), limits).await.map(|value| (value, None))
+            let delivered = self.deliver_message(name, epoch, call.into(), limits).await;
+            delivered.map(|value| SignedValue { value, signature: None })
         } else {
-            let head = |id| call_head(call, id, epoch, left_ms(deadline));
             // With a handling timeout, the agent's node enforces both timeouts and reports a fault.
             // This node therefore waits for their sum, plus the transfer of the response.
-            let response_deadline = call
-                .handling_timeout
-                .map_or(deadline, |handling| deadline + handling + TRANSFER_MARGIN);
+            let response_deadline = match call.handling_timeout {
+                Some(handling) => deadline + handling + TRANSFER_MARGIN,
+                None => deadline,
+            };
+
+            let head = |id| call_head(call, id, epoch, left_ms(deadline));
             match self.request(node, name, head, &call.params, response_deadline).await? {
-                PeerResponse::Value(value, seal) => Ok((value, seal)),
+                PeerResponse::Value(value, signature) => Ok(SignedValue { value, signature }),
                 PeerResponse::Fault(fault) => Err(fault),
                 PeerResponse::Lines(_) => {
                     return Err(FailedAttempt::Permanent(AgentCallError::Lost { node }));
                 }
             }
         };
+
         result.map_err(|fault| match fault.into_error(name, node) {
             Some(error) => FailedAttempt::Permanent(error),
             None => FailedAttempt::Undelivered(PreviousAttempt::NotHere(route)),
         })
     }
 
-    /// Sends a request to a peer and waits for the response.
+    /// Sends a request about the agent `name` to a peer, and waits for the response. `head` builds
+    /// the head of the frame from the id of the request.
     pub(super) async fn request<'a>(
         &self,
         node: NodeId,
@@ -305,27 +329,32 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         let link = self.link(node);
         let mut pending = link.open().ok_or_else(busy)?;
         let frame = frame::encode(&head(pending.id), body).ok_or_else(busy)?;
-        self.shared.transport.send(node, frame).map_err(|reason| match reason {
-            UnsentReason::Busy => busy(),
-            UnsentReason::NotConnected => {
-                let route = self.shared.routes.get(name).filter(|route| route.node == node);
-                FailedAttempt::Undelivered(
-                    route.map_or(PreviousAttempt::Nothing, PreviousAttempt::NotConnected),
-                )
+
+        match self.shared.transport.send(node, frame) {
+            Ok(()) => {}
+            Err(UnsentReason::Busy) => return Err(busy()),
+            Err(UnsentReason::NotConnected) => {
+                // If the route has changed meanwhile, the new route has not been tried yet.
+                let previous = match self.shared.routes.get(name) {
+                    Some(route) if route.node == node => PreviousAttempt::NotConnected(route),
+                    _ => PreviousAttempt::Nothing,
+                };
+                return Err(FailedAttempt::Undelivered(previous));
             }
-        })?;
+        }
         link.sent.fetch_add(1, Ordering::Relaxed);
+
         match timeout_at(deadline, &mut pending.response).await {
             Ok(Ok(response)) => Ok(response),
-            Ok(Err(_)) => Err(FailedAttempt::Permanent(AgentCallError::Lost { node })),
-            Err(_) => {
+            Ok(Err(_closed)) => Err(FailedAttempt::Permanent(AgentCallError::Lost { node })),
+            Err(_elapsed) => {
                 Err(FailedAttempt::Permanent(AgentCallError::TimedOut { name: name.clone(), node }))
             }
         }
     }
 
-    /// Requests a route other than that of the `previous` attempt, and waits for it until
-    /// `deadline`.
+    /// Asks the driver for a route that the `previous` attempt has not tried, and waits for it
+    /// until `deadline`.
     pub(crate) async fn request_route(
         &self,
         name: &Name,
@@ -338,23 +367,23 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             self.shared.route_requests.send(request).await.ok()?;
             receiver.await.ok()
         };
-        let name = || name.clone();
-        match timeout_at(deadline, exchange).await {
-            Ok(Some(Ok(route))) => Ok(route),
-            Ok(Some(Err(RouteError::Unknown))) => Err(AgentCallError::Unknown { name: name() }),
-            Ok(Some(Err(RouteError::Stopped))) => Err(AgentCallError::Stopped { name: name() }),
-            Ok(Some(Err(RouteError::Busy))) => Err(AgentCallError::Busy { name: name() }),
-            Ok(None) => Err(AgentCallError::NodeStopped),
-            Err(_) => {
-                let node = match previous {
-                    PreviousAttempt::Nothing => None,
-                    PreviousAttempt::NotHere(route) | PreviousAttempt::NotConnected(route) => {
-                        Some(route.node)
-                    }
-                };
-                Err(AgentCallError::Unreachable { name: name(), node })
-            }
-        }
+
+        let Ok(response) = timeout_at(deadline, exchange).await else {
+            let node = match previous {
+                PreviousAttempt::Nothing => None,
+                PreviousAttempt::NotHere(route) | PreviousAttempt::NotConnected(route) => {
+                    Some(route.node)
+                }
+            };
+            return Err(AgentCallError::Unreachable { name: name.clone(), node });
+        };
+        let Some(result) = response else { return Err(AgentCallError::NodeStopped) };
+
+        result.map_err(|error| match error {
+            RouteError::Unknown => AgentCallError::Unknown { name: name.clone() },
+            RouteError::Stopped => AgentCallError::Stopped { name: name.clone() },
+            RouteError::Busy => AgentCallError::Busy { name: name.clone() },
+        })
     }
 
     /// Returns the agents on this node.
@@ -398,7 +427,9 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Fails all pending requests to every peer after the end of the fabric.
     pub(crate) fn fail_pending(&self) {
         let links = self.shared.links.read();
-        links.values().for_each(|link| link.fail_pending());
+        for link in links.values() {
+            link.fail_pending();
+        }
     }
 
     /// Sets the roles of the members, this node included. All other nodes get no response.
@@ -406,22 +437,35 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         if *self.shared.roles.borrow() == roles {
             return;
         }
-        let callers = || roles.iter().filter(|(_, role)| **role >= Role::Worker);
-        self.shared.guard.set_parties(callers().count());
+
+        let callers: Vec<NodeId> = roles
+            .iter()
+            .filter(|(_, role)| **role >= Role::Worker)
+            .map(|(node, _)| *node)
+            .collect();
+        self.shared.guard.set_parties(callers.len());
+
+        // With a link, a member counts among the `peers` even before its first message.
         let mut links = self.shared.links.write();
-        for (peer, _) in callers() {
-            links.entry(*peer).or_default();
+        for peer in callers {
+            links.entry(peer).or_default();
         }
         drop(links);
+
         self.shared.roles.send_replace(roles);
     }
 
     /// Returns the message counts per peer since the node started.
     pub(crate) fn counts(&self) -> MessageCounts {
         let links = self.shared.links.read();
-        let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        let link_counts = |link: &PeerLink| (load(&link.sent), load(&link.received));
-        links.iter().map(|(peer, link)| (*peer, link_counts(link))).collect()
+
+        let mut counts = MessageCounts::new();
+        for (peer, link) in links.iter() {
+            let sent = link.sent.load(Ordering::Relaxed);
+            let received = link.received.load(Ordering::Relaxed);
+            counts.insert(*peer, (sent, received));
+        }
+        counts
     }
 
     /// Returns the link to `peer`, and creates it on first use.
@@ -431,6 +475,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             return Arc::clone(link);
         }
         drop(links);
+
         let mut links = self.shared.links.write();
         Arc::clone(links.entry(peer).or_default())
     }
@@ -448,6 +493,7 @@ fn call_head(call: &RpcCall, id: u64, epoch: Epoch, left_ms: u32) -> FrameHead<'
     if is_plain && call.priority == TaskPriority::default() {
         return FrameHead::Call { id, name, epoch, method, left_ms };
     }
+
     FrameHead::Keyed {
         id,
         name,

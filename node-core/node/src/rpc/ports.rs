@@ -1,4 +1,8 @@
 //! Interfaces through which the RPC layer uses the rest of the node.
+//!
+//! The layer reaches local agents through `Agents`, and other nodes through `FrameTransport`,
+//! so that its tests need neither processes nor a network. For a missing route, it sends a
+//! `RouteRequest` to the event loop of the node.
 
 use std::sync::Arc;
 
@@ -61,7 +65,7 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>);
 }
 
-/// Agents of the host, with the node that knows the choices of their owners.
+/// Agents of a real node. The runner hosts them, and the node knows what their owners allow.
 #[derive(Clone, Debug)]
 pub(crate) struct HostedAgents {
     pub(crate) host: Host,

@@ -57,9 +57,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         F: Future<Output = Option<Q::Response>> + Send + 'static,
     {
         let encoded_handler = move |from, fields: &[u8]| {
-            let response = handler(from, wire::from_bytes(fields).ok()?);
+            let query: Q = wire::from_bytes(fields).ok()?;
+            let response = handler(from, query);
             Some(async move { wire::to_bytes(&response.await?).ok() }.boxed())
         };
+
         self.shared.queries.insert(Q::NAME, Q::ROLE, Arc::new(encoded_handler));
     }
 
@@ -67,12 +69,15 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     pub(crate) async fn query<Q: PeerQuery>(&self, node: NodeId, query: &Q) -> Option<Q::Response> {
         let request = handlers::encode(Q::NAME, query).ok()?;
         if node == self.shared.id {
-            return wire::from_bytes(&self.answer_query(node, &request).await?).ok();
+            let response = self.answer_query(node, &request).await?;
+            return wire::from_bytes(&response).ok();
         }
+
         let start = Instant::now();
         let sent_us = clock::wall_micros();
         let response = self.send_query(node, &request, Q::TIMEOUT).await?;
         let round_trip = RoundTrip { sent_us, elapsed: start.elapsed() };
+
         let mut response = wire::from_bytes(&response).ok()?;
         Q::correct_times(&mut response, round_trip);
         Some(response)
@@ -88,9 +93,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         nodes.iter().copied().zip(responses).collect()
     }
 
-    /// Returns the encoded response to a query of the member `from`.
+    /// Returns the encoded response to a query of the member `from`, or `None` if the query is
+    /// unknown, malformed or refused.
     pub(super) async fn answer_query(&self, from: NodeId, request: &[u8]) -> Option<Vec<u8>> {
-        let (handler, fields) = self.shared.queries.find(request, self.role_of(from)?)?;
+        let role = self.role_of(from)?;
+        let (handler, fields) = self.shared.queries.find(request, role)?;
         handler(from, fields)?.await
     }
 }
@@ -101,13 +108,10 @@ pub(crate) fn check_corpus<Q>()
 where
     Q: PeerQuery<Response: std::fmt::Debug> + std::fmt::Debug,
 {
-    let write = |exchange: &(Q, Q::Response)| wire::to_bytes(exchange).unwrap();
-    let read = |bytes| wire::from_bytes(bytes).ok();
-    let name = format!("{}_query", Q::NAME);
     covey_simulator::corpus::check(
-        &name,
+        &format!("{}_query", Q::NAME),
         |from| serde::Deserialize::deserialize(from),
-        write,
-        read,
+        |exchange: &(Q, Q::Response)| wire::to_bytes(exchange).unwrap(),
+        |bytes| wire::from_bytes(bytes).ok(),
     );
 }

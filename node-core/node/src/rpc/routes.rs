@@ -1,4 +1,8 @@
 //! Routing table, read by callers on all threads and written by the driver.
+//!
+//! A route names the node and the epoch of an agent's running instance. The table also knows which
+//! members are *overdue*, that is, late with their heartbeats but not yet down. Requests to a
+//! service on such a member may go to its *spare*, a second instance on another member.
 
 use std::collections::BTreeMap;
 
@@ -19,6 +23,7 @@ pub struct Routes {
     agents: Sharded<RwLock<NameMap<Route>>>,
     /// Services that have a route to at least one replica.
     services: Sharded<RwLock<NameMap<ReplicaRoutes>>>,
+    /// Overdue members, and the routes to spares.
     detours: RwLock<Detours>,
 }
 
@@ -35,8 +40,8 @@ impl Routes {
     /// Returns the route for requests to the service `name`, which may lead to its spare. Messages
     /// never go to a spare.
     pub(crate) fn serving(&self, name: &Name) -> Option<Route> {
-        let own = self.get(name);
-        self.detours.read().route(name, own)
+        let regular_route = self.get(name);
+        self.detours.read().route(name, regular_route)
     }
 
     /// Returns `true` if `route` leads to the instance or the spare of `name`.
@@ -66,12 +71,16 @@ impl Routes {
     /// Returns the replicas of `service` that have a route, in the order of their numbers.
     pub(crate) fn replicas(&self, service: &Name) -> Vec<(Name, Route)> {
         let shard = self.services.shard_for(service).read();
-        shard.get(service).map(|replicas| replicas.values().cloned().collect()).unwrap_or_default()
+        match shard.get(service) {
+            Some(replicas) => replicas.values().cloned().collect(),
+            None => Vec::new(),
+        }
     }
 
     /// Sets or removes the route to `name`.
     pub(crate) fn set(&self, name: Name, route: Option<Route>) {
         self.set_replica(&name, route);
+
         let mut shard = self.agents.shard_for(&name).write();
         match route {
             Some(route) => shard.insert(name, route),
@@ -82,10 +91,11 @@ impl Routes {
     /// Sets or removes the route in the table of the service that `name` is a replica of. Does
     /// nothing if `name` is not the name of a replica.
     fn set_replica(&self, name: &Name, route: Option<Route>) {
-        let Some((service, number)) = base_of(name).zip(number_of(name)) else { return };
+        let (Some(service), Some(number)) = (base_of(name), number_of(name)) else { return };
         if number > AgentSpec::MAX_REPLICAS {
             return;
         }
+
         let mut shard = self.services.shard_for(&service).write();
         if let Some(route) = route {
             shard.entry(service).or_default().insert(number, (name.clone(), route));

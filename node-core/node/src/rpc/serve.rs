@@ -1,4 +1,8 @@
 //! Serving side of agent messages: handles the frames of peers.
+//!
+//! The transport passes all frames of a peer to `Rpc::deliver`. A frame is usually a request, which
+//! this node serves and answers, or the response to one of this node's own requests. A request
+//! needs a permit of the peer's link, which bounds the work that one peer can cause here.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -23,8 +27,10 @@ use super::{
 /// Call of a peer as decoded from its frame, before admission.
 struct IncomingCall {
     from: NodeId,
+    /// Id by which the caller matches the response to its call.
     id: u64,
-    to: (Name, Epoch),
+    name: Name,
+    epoch: Epoch,
     message: AgentMessage,
     /// `true` if the caller requests a signed response.
     signed: bool,
@@ -38,10 +44,12 @@ struct IncomingCall {
 struct ServedCall {
     from: NodeId,
     id: u64,
-    to: (Name, Epoch),
+    name: Name,
+    epoch: Epoch,
     message: AgentMessage,
     limits: CallLimits,
     signed: bool,
+    /// Counts the call against the limits of its link until the response is sent.
     _permit: AdmittedCall,
 }
 
@@ -77,6 +85,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
+    /// Decodes one frame, checks the role of its sender, and passes the frame to its handler.
     fn serve_frame(
         &self,
         from: NodeId,
@@ -84,96 +93,107 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         frame: &Bytes,
     ) -> Result<(), Box<dyn std::error::Error>> {
         let (head, body) = frame::decode(frame)?;
+
         // Replicated log lines do not count as messages of agents.
         if matches!(head, FrameHead::LogCopies { .. }) {
             link.received.fetch_sub(1, Ordering::Relaxed);
         }
+
         if !self.authorise(from, &head) {
             return Err("the role of the peer does not permit the frame".into());
         }
-        match (head, body) {
-            (FrameHead::Call { id, name, epoch, method, left_ms }, params) => {
-                let message =
-                    new_message(method, None, &params, true, TaskPriority::default(), None);
-                let to = (name.parse()?, epoch);
+
+        match head {
+            FrameHead::Call { id, name, epoch, method, left_ms } => {
                 let call = IncomingCall {
                     from,
                     id,
-                    to,
-                    message,
+                    name: name.parse()?,
+                    epoch,
+                    message: new_message(method, None, &body, true, TaskPriority::default(), None),
                     signed: false,
                     left_ms,
                     handling_ms: None,
                 };
                 self.serve_call(link, call);
             }
-            (
-                FrameHead::Keyed {
+            FrameHead::Keyed {
+                id,
+                name,
+                epoch,
+                method,
+                left_ms,
+                key,
+                expects_response,
+                priority,
+                handling_ms,
+                signed,
+                trace,
+            } => {
+                let call = IncomingCall {
+                    from,
                     id,
-                    name,
+                    name: name.parse()?,
                     epoch,
-                    method,
-                    left_ms,
-                    key,
-                    expects_response,
-                    priority,
-                    handling_ms,
+                    message: new_message(method, key, &body, expects_response, priority, trace),
                     signed,
-                    trace,
-                },
-                params,
-            ) => {
-                let message = new_message(method, key, &params, expects_response, priority, trace);
-                let to = (name.parse()?, epoch);
-                let call = IncomingCall { from, id, to, message, signed, left_ms, handling_ms };
+                    left_ms,
+                    handling_ms,
+                };
                 self.serve_call(link, call);
             }
-            (FrameHead::Value { id, signature }, value) => {
-                link.complete(id, PeerResponse::Value(value, signature));
+            FrameHead::Value { id, signature } => {
+                link.complete(id, PeerResponse::Value(body, signature));
             }
-            (FrameHead::Fault { id, fault }, _) => link.complete(id, PeerResponse::Fault(fault)),
-            (FrameHead::Logs { id, name, lines, stored }, _) => {
+            FrameHead::Fault { id, fault } => link.complete(id, PeerResponse::Fault(fault)),
+            FrameHead::Logs { id, name, lines, stored } => {
                 self.serve_logs(from, id, name.parse()?, lines, stored);
             }
-            (FrameHead::LogCopies { name }, body) => {
+            FrameHead::LogCopies { name } => {
                 let lines = wire::from_bytes(&body)?;
                 self.shared.agents.store_log_copies(from, &name.parse()?, lines);
             }
-            (FrameHead::Ask { id }, query) => self.serve_query(from, id, &query),
-            (FrameHead::Breaker { name, change }, _) => {
+            FrameHead::Ask { id } => self.serve_query(from, id, &body),
+            FrameHead::Breaker { name, change } => {
                 let change = RemoteBreakerChange { from, change };
                 self.shared.guard.apply_remote_change(&name.parse()?, change);
             }
-            (FrameHead::Lines { id }, body) => {
+            FrameHead::Lines { id } => {
                 link.complete(id, PeerResponse::Lines(wire::from_bytes(&body)?));
             }
         }
+
         Ok(())
     }
 
     /// Returns `true` if the role of `from` permits a frame; otherwise refuses a request.
     fn authorise(&self, from: NodeId, head: &FrameHead<'_>) -> bool {
-        let is_permitted = self.role_of(from) >= Some(head.required_role());
-        if !is_permitted
-            && let FrameHead::Call { id, .. }
-            | FrameHead::Keyed { id, .. }
-            | FrameHead::Logs { id, .. }
-            | FrameHead::Ask { id } = head
+        if self.role_of(from) >= Some(head.required_role()) {
+            return true;
+        }
+
+        // The sender of a request is told, so that it does not wait for its deadline.
+        if let FrameHead::Call { id, .. }
+        | FrameHead::Keyed { id, .. }
+        | FrameHead::Logs { id, .. }
+        | FrameHead::Ask { id } = head
         {
             self.refuse(from, *id, RpcFault::Refused);
         }
-        is_permitted
+        false
     }
 
+    /// Begins to serve a call, or refuses it if the link has too much work in progress.
     fn serve_call(&self, link: &Arc<PeerLink>, call: IncomingCall) {
-        let IncomingCall { from, id, to, message, signed, left_ms, handling_ms } = call;
+        let IncomingCall { from, id, name, epoch, message, signed, left_ms, handling_ms } = call;
         let Some(_permit) = link.admit(message.params.len()) else {
             return self.refuse(from, id, RpcFault::Busy);
         };
+
         let until = Instant::now() + Duration::from_millis(left_ms.into());
         let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
         let limits = CallLimits { until, handling };
-        let served_call = ServedCall { from, id, to, message, limits, signed, _permit };
+        let served_call = ServedCall { from, id, name, epoch, message, limits, signed, _permit };
         self.poll_or_spawn(self.clone().serve(served_call));
     }
 
@@ -189,31 +209,28 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Delivers an admitted call to its agent, and sends the response to the caller.
     async fn serve(self, call: ServedCall) {
-        let ServedCall { from, id, to: (name, epoch), message, limits, signed, _permit } = call;
+        let ServedCall { from, id, name, epoch, message, limits, signed, _permit } = call;
+
         // The signature covers the idempotency key, so only a call with a key gets one.
-        let key = message.key.clone().filter(|_| signed);
-        let result = self.deliver_message(&name, epoch, message, limits).await;
-        let result = result.and_then(|value| {
-            if value.len() > MAX_BODY_LEN { Err(RpcFault::TooBig) } else { Ok(value) }
-        });
+        let key_to_sign = if signed { message.key.clone() } else { None };
+        let result = match self.deliver_message(&name, epoch, message, limits).await {
+            Ok(value) if value.len() > MAX_BODY_LEN => Err(RpcFault::TooBig),
+            result => result,
+        };
+
         let frame = match &result {
             Ok(value) => {
-                let attestation =
-                    key.as_ref().map(|key| Attestation { key, agent: &name, epoch, value });
-                let signature =
-                    attestation.map(|attestation| attestation.sign(&self.shared.identity));
+                let signature = key_to_sign.as_ref().map(|key| {
+                    Attestation { key, agent: &name, epoch, value }.sign(&self.shared.identity)
+                });
                 frame::encode(&FrameHead::Value { id, signature }, value)
             }
             Err(fault) => frame::encode(&FrameHead::Fault { id, fault: fault.clone() }, &[]),
         };
-        if let Some(frame) = frame {
-            self.send_response(
-                from,
-                frame,
-                limits.until.max(Instant::now() + RESPONSE_SEND_TIMEOUT),
-            )
-            .await;
-        }
+        let Some(frame) = frame else { return };
+
+        let send_deadline = limits.until.max(Instant::now() + RESPONSE_SEND_TIMEOUT);
+        self.send_response(from, frame, send_deadline).await;
     }
 
     /// Delivers a message to an agent here within the caller's timeouts. A message with a key is
@@ -229,20 +246,18 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             let response = self.shared.agents.call((name, epoch), message, limits.until);
             return timeout_at(limits.until, response).await.unwrap_or(Err(RpcFault::TimedOut));
         };
+
         let progress = match self.shared.window.enter(name, &key, &message) {
             KeyAdmission::Reused => return Err(RpcFault::KeyReused),
             KeyAdmission::Retry(progress) => progress,
             KeyAdmission::First(execution, progress) => {
-                self.poll_or_spawn(self.clone().execute_keyed(
-                    execution,
-                    name.clone(),
-                    epoch,
-                    message,
-                    limits,
-                ));
+                let work =
+                    self.clone().execute_keyed(execution, name.clone(), epoch, message, limits);
+                self.poll_or_spawn(work);
                 progress
             }
         };
+
         wait_for_result(progress, limits).await
     }
 
@@ -259,35 +274,41 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             Some(_) => limits.until,
             None => limits.until.max(Instant::now() + KEYED_TIMEOUT),
         };
+
         let message = AgentMessage { begun: Some(execution.begun.clone()), ..message };
-        execution.finish(self.shared.agents.call((&name, epoch), message, until).await);
+        let result = self.shared.agents.call((&name, epoch), message, until).await;
+        execution.finish(result);
     }
 
     /// Rejects a request. On a full link the rejection may be lost; the peer's deadline then ends
     /// the call.
     pub(super) fn refuse(&self, to: NodeId, id: u64, fault: RpcFault) {
         let frame = frame::encode(&FrameHead::Fault { id, fault }, &[]);
-        if frame.is_none_or(|frame| self.send(to, frame).is_err()) {
+        let is_sent = frame.is_some_and(|frame| self.send(to, frame).is_ok());
+        if !is_sent {
             tracing::debug!(peer = ?to, "refusal not sent");
         }
     }
 
+    /// Answers a query to this member in a new task, or refuses it if the link is busy.
     fn serve_query(&self, from: NodeId, id: u64, query: &Bytes) {
         let link = self.link(from);
         let Some(permit) = link.admit(query.len()) else {
             return self.refuse(from, id, RpcFault::Busy);
         };
+
+        // The query is copied, so that a slow handler does not keep the read buffer alive.
         let query = Bytes::copy_from_slice(query);
         let rpc = self.clone();
         self.spawn(async move {
             let response = rpc.answer_query(from, &query).await;
-            let response = response.filter(|response| response.len() <= MAX_BODY_LEN);
             let frame = match &response {
-                Some(response) => {
+                Some(response) if response.len() <= MAX_BODY_LEN => {
                     frame::encode(&FrameHead::Value { id, signature: None }, response)
                 }
-                None => frame::encode(&FrameHead::Fault { id, fault: RpcFault::NotHere }, &[]),
+                _ => frame::encode(&FrameHead::Fault { id, fault: RpcFault::NotHere }, &[]),
             };
+
             if let Some(frame) = frame {
                 rpc.send_response(from, frame, Instant::now() + RESPONSE_SEND_TIMEOUT).await;
             }
@@ -313,11 +334,12 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     }
 }
 
+/// Builds the message for an agent from the fields of a frame.
 fn new_message(
     method: &str,
     key: Option<&str>,
     params: &[u8],
-    answered: bool,
+    expects_response: bool,
     priority: TaskPriority,
     trace: Option<TraceContext>,
 ) -> AgentMessage {
@@ -326,7 +348,7 @@ fn new_message(
         // Frames share a large read buffer, which a slow agent must not keep alive.
         params: Bytes::copy_from_slice(params),
         key: key.map(Into::into),
-        answered,
+        answered: expects_response,
         priority,
         begun: None,
         trace,
@@ -341,10 +363,11 @@ async fn wait_for_result(progress: KeyedProgress, limits: CallLimits) -> Result<
         Some(handling) => {
             // This wait needs no timeout: `execute_keyed` ends at the deadline if the agent has not
             // begun, and dropping its `KeyedExecution` sets `begun`.
-            let _is_closed = begun.wait_for(|begun| *begun).await.is_err();
+            let _ = begun.wait_for(|begun| *begun).await;
             Instant::now() + handling
         }
     };
+
     match timeout_at(until, result.wait_for(Option::is_some)).await {
         Ok(Ok(result)) => result.clone().unwrap_or(Err(RpcFault::TimedOut)),
         // The executing task was dropped: the node is stopping.

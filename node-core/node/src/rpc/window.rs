@@ -1,5 +1,9 @@
 //! Deduplication of calls with an idempotency key: the responses of local agents are stored for a
 //! limited time, and returned to retries.
+//!
+//! The first call under a key is executed, and every retry waits for the result of that execution.
+//! When an agent moves, its stored responses are exported to the next node, so that a retry that
+//! arrives there is not executed again.
 
 use std::{
     collections::{BTreeMap, HashMap, VecDeque},
@@ -32,8 +36,12 @@ pub(super) struct KeyedProgress {
     pub(super) result: watch::Receiver<Option<Result<Bytes, RpcFault>>>,
 }
 
-/// Agent name and idempotency key.
-type KeyedCallId = (Name, Arc<str>);
+/// Identity of a call. Each agent has its own space of idempotency keys.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct KeyedCallId {
+    agent: Name,
+    key: Arc<str>,
+}
 
 /// Idempotency keys of the calls in progress, and of those whose response is stored.
 #[derive(Clone, Debug, Default)]
@@ -42,9 +50,18 @@ pub(super) struct KeyWindow(Arc<Mutex<KeyState>>);
 #[derive(Debug, Default)]
 struct KeyState {
     calls: HashMap<KeyedCallId, KeyEntry>,
-    /// Answered calls, oldest first, with the time and the size of each response.
-    answered: VecDeque<(KeyedCallId, Instant, usize)>,
+    /// Answered calls, oldest first.
+    answered: VecDeque<AnsweredCall>,
     /// Total size of the responses, in bytes.
+    len: usize,
+}
+
+/// Call whose response is stored, and will be evicted in its turn.
+#[derive(Debug)]
+struct AnsweredCall {
+    id: KeyedCallId,
+    answered_at: Instant,
+    /// Size of the response and its key, in bytes.
     len: usize,
 }
 
@@ -108,23 +125,29 @@ impl KeyWindow {
         key: &Arc<str>,
         message: &AgentMessage,
     ) -> KeyAdmission {
-        self.admit((name.clone(), Arc::clone(key)), digest(message))
+        let id = KeyedCallId { agent: name.clone(), key: Arc::clone(key) };
+        self.admit(id, digest(message))
     }
 
+    /// Takes the key for a new execution, unless an earlier call already holds it.
     fn admit(&self, id: KeyedCallId, message_digest: blake3::Hash) -> KeyAdmission {
         let mut state = self.0.lock();
         state.evict(Instant::now());
+
         if let Some(entry) = state.calls.get(&id) {
-            let retry = || KeyAdmission::Retry(entry.progress.clone());
-            return if entry.digest == message_digest { retry() } else { KeyAdmission::Reused };
+            if entry.digest != message_digest {
+                return KeyAdmission::Reused;
+            }
+            return KeyAdmission::Retry(entry.progress.clone());
         }
+
         let (result_sender, result) = watch::channel(None);
         let (begun_sender, begun) = watch::channel(false);
         let progress = KeyedProgress { begun, result };
-        state
-            .calls
-            .insert(id.clone(), KeyEntry { digest: message_digest, progress: progress.clone() });
+        let entry = KeyEntry { digest: message_digest, progress: progress.clone() };
+        state.calls.insert(id.clone(), entry);
         drop(state);
+
         let execution = KeyedExecution {
             window: self.clone(),
             id,
@@ -135,12 +158,15 @@ impl KeyWindow {
         KeyAdmission::First(execution, progress)
     }
 
-    /// Returns the responses of a suspended agent whose keys follow `after`, ordered by key, as many
-    /// as fit into a frame. A response that exceeds a frame alone becomes [`RpcFault::TooBig`], so
-    /// that its call is not executed again.
+    /// Returns the next page of a suspended agent's responses, ordered by key. The page begins
+    /// behind the key `after`, and fits into a frame.
+    ///
+    /// A response that is too big for a frame becomes [`RpcFault::TooBig`], so that its call is not
+    /// executed again.
     pub(super) async fn export(&self, name: &Name, after: &str) -> Vec<StoredResponse> {
         let mut page = Vec::new();
-        let mut len = 0;
+        let mut page_len = 0;
+
         for (key, KeyEntry { digest, mut progress }) in self.begun_calls(name, after) {
             // The agent has answered, but the task of the call may not have stored the result yet.
             let result = progress.result.wait_for(Option::is_some).await;
@@ -149,18 +175,23 @@ impl KeyWindow {
                 Some(Err(fault @ (RpcFault::Agent { .. } | RpcFault::TooBig))) => {
                     (Bytes::new(), Some(fault))
                 }
-                Some(Err(_)) | None => continue,
+                // The agent gave no response, so the next node may execute a retry.
+                _ => continue,
             };
+
             let mut response = StoredResponse { key, digest: digest.into(), value, fault };
             if response.size() > MAX_BODY_LEN {
-                (response.value, response.fault) = (Bytes::new(), Some(RpcFault::TooBig));
+                response.value = Bytes::new();
+                response.fault = Some(RpcFault::TooBig);
             }
-            len += response.size();
-            if len > MAX_BODY_LEN {
+
+            page_len += response.size();
+            if page_len > MAX_BODY_LEN {
                 break;
             }
             page.push(response);
         }
+
         page
     }
 
@@ -168,19 +199,25 @@ impl KeyWindow {
     fn begun_calls(&self, name: &Name, after: &str) -> BTreeMap<String, KeyEntry> {
         let mut state = self.0.lock();
         state.evict(Instant::now());
-        let calls = state.calls.iter().filter(|((agent, key), entry)| {
-            agent == name && **key > *after && *entry.progress.begun.borrow()
-        });
-        calls.map(|((_, key), entry)| (String::from(&**key), entry.clone())).collect()
+
+        state
+            .calls
+            .iter()
+            .filter(|(id, _)| id.agent == *name && *id.key > *after)
+            .filter(|(_, entry)| *entry.progress.begun.borrow())
+            .map(|(id, entry)| (id.key.to_string(), entry.clone()))
+            .collect()
     }
 
     /// Stores a response that an agent gave on its former node, unless the key is in use here.
     pub(super) fn import(&self, name: &Name, response: StoredResponse) {
         let StoredResponse { key, digest, value, fault } = response;
-        if let KeyAdmission::First(execution, _) =
-            self.admit((name.clone(), key.into()), digest.into())
-        {
-            execution.finish(fault.map_or(Ok(value), Err));
+        let id = KeyedCallId { agent: name.clone(), key: key.into() };
+        let KeyAdmission::First(execution, _) = self.admit(id, digest.into()) else { return };
+
+        match fault {
+            Some(fault) => execution.finish(Err(fault)),
+            None => execution.finish(Ok(value)),
         }
     }
 }
@@ -202,15 +239,23 @@ impl KeyedExecution {
                 | RpcFault::KeyReused,
             ) => false,
         };
+
         if self.is_stored {
-            let len = result.as_ref().map_or_else(RpcFault::size, Bytes::len) + self.id.1.len();
+            let response_len = match &result {
+                Ok(value) => value.len(),
+                Err(fault) => fault.size(),
+            };
+            let len = response_len + self.id.key.len();
+
             let mut state = self.window.0.lock();
-            state.answered.push_back((self.id.clone(), Instant::now(), len));
+            let call = AnsweredCall { id: self.id.clone(), answered_at: Instant::now(), len };
+            state.answered.push_back(call);
             state.len += len;
         } else {
             // Releases the key before publishing the result, since callers may retry immediately.
             self.window.0.lock().calls.remove(&self.id);
         }
+
         self.result.send_replace(Some(result));
     }
 }
@@ -219,7 +264,10 @@ impl Drop for KeyedExecution {
     fn drop(&mut self) {
         // Wakes the callers that still wait for the agent to begin.
         self.begun.send_replace(true);
-        if !self.is_stored && self.result.borrow().is_none() {
+
+        // After `finish` has released the key, the entry may already belong to a retry.
+        let is_unfinished = !self.is_stored && self.result.borrow().is_none();
+        if is_unfinished {
             self.window.0.lock().calls.remove(&self.id);
         }
     }
@@ -228,22 +276,25 @@ impl Drop for KeyedExecution {
 impl KeyState {
     /// Removes expired responses, and the oldest ones beyond the limits.
     fn evict(&mut self, now: Instant) {
-        while let Some((_, at, _)) = self.answered.front()
-            && (self.answered.len() > MAX_RESPONSES
-                || self.len > MAX_RESPONSES_LEN
-                || now.duration_since(*at) > RESPONSE_TTL)
-        {
-            if let Some((id, _, len)) = self.answered.pop_front() {
-                self.calls.remove(&id);
-                self.len -= len;
+        while let Some(oldest) = self.answered.front() {
+            let is_over_limit = self.answered.len() > MAX_RESPONSES || self.len > MAX_RESPONSES_LEN;
+            let has_expired = now.duration_since(oldest.answered_at) > RESPONSE_TTL;
+            if !is_over_limit && !has_expired {
+                break;
             }
+
+            self.calls.remove(&oldest.id);
+            self.len -= oldest.len;
+            self.answered.pop_front();
         }
     }
 }
 
+/// Hashes the parts of a message that a retry must repeat exactly.
 fn digest(message: &AgentMessage) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&[u8::from(message.answered)]);
+    // The length marks where the method ends and the parameters begin.
     hasher.update(&(message.method.len() as u64).to_le_bytes());
     hasher.update(message.method.as_bytes());
     hasher.update(&message.params);

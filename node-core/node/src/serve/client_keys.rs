@@ -1,8 +1,14 @@
 //! Keys of the clients of this node, such as assistants, each bound to a scope.
 //!
-//! The file holds digests, and no key. A damaged file opens nothing, and is never overwritten.
+//! A client gets its secret once, when the key is created, and presents it with each request. The
+//! file holds only the digests of the secrets. A damaged file admits no client, and is never
+//! overwritten.
 
-use std::{fs, io, path::PathBuf, sync::Arc};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
 use covey_os::{
     clock,
@@ -25,6 +31,7 @@ pub(crate) trait KeyScope: Clone + PartialEq + Serialize + DeserializeOwned {
 pub(crate) struct KeyFile<S> {
     /// Path of the file; the lock orders the changes.
     file: Arc<Mutex<PathBuf>>,
+    /// Keys as of the last read or write of the file, so that a lookup needs no disk access.
     valid: Arc<watch::Sender<Vec<ClientKey<S>>>>,
 }
 
@@ -64,15 +71,18 @@ impl<S: KeyScope> KeyFile<S> {
     pub(crate) fn open(path: PathBuf) -> Self {
         let valid = Arc::new(watch::Sender::new(Vec::new()));
         let keys = Self { file: Arc::new(Mutex::new(path)), valid };
+
+        // Reading the file also fills `valid`.
         if let Err(error) = keys.list() {
             tracing::warn!(%error, holder = S::HOLDER, "no key is valid");
         }
+
         keys
     }
 
     /// Returns the entry of a key that a client presents, if the key is valid.
     pub(crate) fn find(&self, secret: &str) -> Option<ClientKey<S>> {
-        // The duration of the comparison can reveal only a digest.
+        // The comparison need not take constant time, because its timing reveals only a digest.
         let digest = digest_of(secret);
         self.valid.borrow().iter().find(|key| key.digest == digest).cloned()
     }
@@ -86,7 +96,7 @@ impl<S: KeyScope> KeyFile<S> {
     pub(crate) async fn wait_for_revocation(self, key: ClientKey<S>) {
         let mut valid = self.valid.subscribe();
         // The error cannot occur, because `self` owns the sender.
-        let _is_closed = valid.wait_for(|keys| !keys.contains(&key)).await.is_err();
+        let _ = valid.wait_for(|keys| !keys.contains(&key)).await;
     }
 
     /// Reads the keys from the file, sorted by name.
@@ -97,10 +107,12 @@ impl<S: KeyScope> KeyFile<S> {
     /// Creates a key, and returns its secret.
     pub(crate) fn add(&self, name: Name, scope: S) -> Result<String, KeyFileError> {
         let secret = new_secret()?;
+
         self.update(|keys| {
             let Err(index) = keys.binary_search_by(|key| key.name.cmp(&name)) else {
                 return Err(KeyFileError::Exists(S::HOLDER, name));
             };
+
             let digest = digest_of(&secret);
             keys.insert(index, ClientKey { name, scope, created: clock::wall(), digest });
             Ok(secret)
@@ -110,9 +122,12 @@ impl<S: KeyScope> KeyFile<S> {
     /// Replaces a key by a new key with the same scope, and returns the new secret.
     pub(crate) fn replace(&self, name: &Name) -> Result<String, KeyFileError> {
         let secret = new_secret()?;
+
         self.update(|keys| {
-            let key = keys.iter_mut().find(|key| key.name == *name);
-            let key = key.ok_or_else(|| KeyFileError::Unknown(S::HOLDER, name.clone()))?;
+            let Some(key) = keys.iter_mut().find(|key| key.name == *name) else {
+                return Err(KeyFileError::Unknown(S::HOLDER, name.clone()));
+            };
+
             key.digest = digest_of(&secret);
             key.created = clock::wall();
             Ok(secret)
@@ -122,8 +137,11 @@ impl<S: KeyScope> KeyFile<S> {
     /// Deletes a key.
     pub(crate) fn revoke(&self, name: &Name) -> Result<(), KeyFileError> {
         self.update(|keys| {
-            let index = keys.iter().position(|key| key.name == *name);
-            keys.remove(index.ok_or_else(|| KeyFileError::Unknown(S::HOLDER, name.clone()))?);
+            let Some(index) = keys.iter().position(|key| key.name == *name) else {
+                return Err(KeyFileError::Unknown(S::HOLDER, name.clone()));
+            };
+
+            keys.remove(index);
             Ok(())
         })
     }
@@ -134,26 +152,36 @@ impl<S: KeyScope> KeyFile<S> {
         change: impl FnOnce(&mut Vec<ClientKey<S>>) -> Result<T, KeyFileError>,
     ) -> Result<T, KeyFileError> {
         let path = self.file.lock();
-        let stored = match fs::read(&*path) {
-            Ok(bytes) => {
-                serde_json::from_slice::<Vec<ClientKey<S>>>(&bytes).map_err(io::Error::from)
+        let stored = match read_keys::<S>(&path) {
+            Ok(stored) => stored,
+            Err(error) => {
+                // Keys that cannot be revoked must not stay valid.
+                self.valid.send_replace(Vec::new());
+                return Err(KeyFileError::Unreadable {
+                    path: path.to_path_buf(),
+                    reason: error.to_string(),
+                });
             }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
-            Err(error) => Err(error),
         };
-        let stored = stored.map_err(|error| {
-            // Keys that cannot be revoked must not stay valid.
-            self.valid.send_replace(Vec::new());
-            KeyFileError::Unreadable { path: path.to_path_buf(), reason: error.to_string() }
-        })?;
+
         let mut keys = stored.clone();
         let reply = change(&mut keys)?;
         if keys != stored {
             let bytes = serde_json::to_vec_pretty(&keys).map_err(io::Error::from)?;
             volume::replace_private(&path, &bytes)?;
         }
+
         self.valid.send_replace(keys);
         Ok(reply)
+    }
+}
+
+/// Reads a file of keys. A missing file counts as empty.
+fn read_keys<S: KeyScope>(path: &Path) -> io::Result<Vec<ClientKey<S>>> {
+    match fs::read(path) {
+        Ok(bytes) => serde_json::from_slice(&bytes).map_err(io::Error::from),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(error),
     }
 }
 

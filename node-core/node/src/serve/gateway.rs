@@ -7,7 +7,7 @@
 //!
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
-//!   fabric if the agent runs on another node.
+//!   fabric (the network of the members) if the agent runs on another node.
 //! - [`spare_routing`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`tls`] does the same with HTTPS.
@@ -149,6 +149,16 @@ pub(crate) enum AgentPort {
     Models,
 }
 
+impl AgentPort {
+    /// Whether this selection matches a port in an agent's specification.
+    fn selects(self, port: &Port) -> bool {
+        match self {
+            Self::Tcp(number) => port.tcp_number() == Some(number),
+            Self::Http | Self::Mcp | Self::Models => port.protocol.is_http(),
+        }
+    }
+}
+
 /// New connection to an instance of an agent.
 struct NewConnection {
     tunnel: Tunnel,
@@ -204,6 +214,7 @@ pub(crate) fn start(
     base.tunnels.register(move |_, request, stream| {
         tunnel::accept(host.clone(), tasks.clone(), request, stream)
     });
+
     let Base { net, host, requests, supervisor, tasks, .. } = base.clone();
     let connections = Connections::new(supervisor.clone());
     let meters = TrafficMeters::default();
@@ -225,10 +236,12 @@ pub(crate) fn start(
         supervisor,
         tasks,
     };
+
     base.supervise_with("traffic reports", (gateway.clone(), traffic), |base, (gateway, table)| {
         reports::send_reports(base, gateway, table)
     });
     base.supervise_with("ports of containers", gateway.clone(), stack_ports::follow);
+
     gateway
 }
 
@@ -238,16 +251,21 @@ impl Gateway {
         &self.meters
     }
 
-    /// Returns the TCP ports of agents at which this node cannot listen. The low ports of a stack do
-    /// not count: without root, only the engine of its own computer is expected to open them.
+    /// Returns the TCP ports of agents at which this node cannot listen.
     pub(crate) fn blocked_ports(&self) -> Vec<BlockedPort> {
         let mut ports = self.blocked_ports.list();
         let stacks = &self.entrance.addresses.borrow().stacks;
-        ports.retain(|it| it.cause != ErrorKind::PermissionDenied || !stacks.contains(&it.agent));
+
+        // The low ports of a stack do not count. They need root, so only the container engine on
+        // the stack's own computer is expected to open them.
+        ports.retain(|port| {
+            let needs_root = port.cause == ErrorKind::PermissionDenied;
+            !(needs_root && stacks.contains(&port.agent))
+        });
         ports
     }
 
-    /// Records the port at which this node serves the pages of agents. The first port stays.
+    /// Records the port at which this node serves the pages of agents. Later calls have no effect.
     pub(crate) fn set_endpoint_port(&self, port: u16) {
         self.endpoint_port.get_or_init(|| port);
     }
@@ -257,17 +275,17 @@ impl Gateway {
         Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }
     }
 
-    /// Returns the further origins that a port of an agent lists; none if the node has stopped.
+    /// Returns the foreign origins whose pages may use a port of an agent. The list is empty if the
+    /// node has stopped.
     async fn origins(&self, agent: &Name, port: AgentPort) -> Vec<String> {
         let agent = agent.clone();
-        let is_selected = move |candidate: &&Port| match port {
-            AgentPort::Tcp(number) => candidate.tcp_number() == Some(number),
-            AgentPort::Http | AgentPort::Mcp | AgentPort::Models => candidate.protocol.is_http(),
-        };
-        let origins = self.requests.read(move |node| {
-            node.spec(&agent)?.ports.iter().find(is_selected).map(|port| port.origins.clone())
+        let lookup = self.requests.read(move |node| {
+            let spec = node.spec(&agent)?;
+            let selected = spec.ports.iter().find(|candidate| port.selects(candidate))?;
+            Some(selected.origins.clone())
         });
-        origins.await.ok().flatten().unwrap_or_default()
+
+        lookup.await.ok().flatten().unwrap_or_default()
     }
 
     /// Opens a connection to an agent, or to its least busy replica. Waits until `deadline` for an
@@ -281,41 +299,42 @@ impl Gateway {
         if !self.rpc.may_call() {
             return Err(AgentCallError::Refused.into());
         }
+
         loop {
             let mut last_failure = None;
-            for (instance, route) in self.unreserved_instances(agent, port).await? {
-                let in_flight = self.connections.begin(&instance);
+            for instance in self.unreserved_instances(agent, port).await? {
+                let route = instance.route;
+                let in_flight = self.connections.begin(&instance.name);
                 let opened = tokio::select! {
                     biased;
-                    opened = self.open(&instance, port, route) => opened,
+                    opened = self.open(&instance.name, port, route) => opened,
                     () = wait_for_detour(self.rpc.routes(), agent, route.node) => {
                         Err(ConnectFailure::NotConnected)
                     }
                 };
+
                 let attempt = match opened {
-                    Ok(tunnel) => {
-                        return Ok(NewConnection {
-                            tunnel,
-                            instance: (instance, route),
-                            in_flight,
-                        });
-                    }
-                    Err(ConnectFailure::NoPort) => return Err(ConnectError::NoPort(instance)),
+                    Ok(tunnel) => return Ok(NewConnection { tunnel, instance, in_flight }),
+                    Err(ConnectFailure::NoPort) => return Err(ConnectError::NoPort(instance.name)),
                     Err(ConnectFailure::NotConnected) => PreviousAttempt::NotConnected(route),
                     Err(ConnectFailure::NotHere) => PreviousAttempt::NotHere(route),
                 };
-                last_failure = Some((instance, attempt));
+                last_failure = Some((instance.name, attempt));
             }
-            let (instance, previous) = match last_failure {
+
+            // No instance accepted the connection, or none is running.
+            let (awaited, previous) = match last_failure {
                 Some(last_failure) => last_failure,
                 None => (self.instance_to_await(agent, deadline).await?, PreviousAttempt::Nothing),
             };
             sleep(RETRY_PAUSE).await;
+
             // Waits briefly for a new route. The next round reads the routes from the table again.
             let until = deadline.min(Instant::now() + RETRY_INTERVAL);
-            match self.rpc.request_route(&instance, previous, until).await {
+            match self.rpc.request_route(&awaited, previous, until).await {
+                Ok(_) => {}
                 Err(AgentCallError::Unreachable { .. }) if until < deadline => {}
-                result => drop(result?),
+                Err(error) => return Err(error.into()),
             }
         }
     }
@@ -325,11 +344,17 @@ impl Gateway {
     fn instances(&self, agent: &Name) -> Vec<Instance> {
         let routes = self.rpc.routes();
         if let Some(route) = routes.serving(agent) {
-            return vec![(agent.clone(), route)];
+            return vec![Instance { name: agent.clone(), route }];
         }
-        let mut replicas = routes.replicas(agent);
+
+        let mut replicas: Vec<Instance> = routes
+            .replicas(agent)
+            .into_iter()
+            .map(|(name, route)| Instance { name, route })
+            .collect();
         self.connections.sort(&mut replicas, self.net.node());
-        replicas.sort_by_key(|(_, route)| routes.is_overdue(route.node));
+        // This sort is stable, so both groups stay ordered by load.
+        replicas.sort_by_key(|replica| routes.is_overdue(replica.route.node));
         replicas
     }
 
@@ -340,19 +365,18 @@ impl Gateway {
         deadline: Instant,
     ) -> Result<Name, AgentCallError> {
         let until = deadline.min(Instant::now() + RETRY_INTERVAL);
-        match self.rpc.request_route(agent, PreviousAttempt::Nothing, until).await {
-            Err(error @ AgentCallError::Unknown { .. }) => {
-                let Ok(first_replica) = Name::new(&format!("{agent}.1")) else { return Err(error) };
-                let result =
-                    self.rpc.request_route(&first_replica, PreviousAttempt::Nothing, until).await;
-                if matches!(result, Err(AgentCallError::Unknown { .. })) {
-                    Err(error)
-                } else {
-                    Ok(first_replica)
-                }
-            }
-            Ok(_) | Err(AgentCallError::Unreachable { .. }) => Ok(agent.clone()),
-            Err(error) => Err(error),
+        let unknown = match self.rpc.request_route(agent, PreviousAttempt::Nothing, until).await {
+            Ok(_) | Err(AgentCallError::Unreachable { .. }) => return Ok(agent.clone()),
+            Err(error @ AgentCallError::Unknown { .. }) => error,
+            Err(error) => return Err(error),
+        };
+
+        // A service with replicas has no instance under its own name.
+        let Ok(first_replica) = Name::new(&format!("{agent}.1")) else { return Err(unknown) };
+        let result = self.rpc.request_route(&first_replica, PreviousAttempt::Nothing, until).await;
+        match result {
+            Err(AgentCallError::Unknown { .. }) => Err(unknown),
+            _ => Ok(first_replica),
         }
     }
 }

@@ -11,7 +11,7 @@
 //!
 //! # Not here
 //!
-//! Routes of the panel, and the rights of a device: the control interface.
+//! The control interface defines the routes of the panel, and the rights of a device.
 
 mod authority;
 mod certificate;
@@ -64,6 +64,7 @@ pub(crate) struct Https {
 pub(crate) fn start(base: &Base, rpc: NodeRpc, folder: PathBuf, devices_file: PathBuf) -> Https {
     let files = TlsFiles::new(folder);
     issuance::register(&rpc, &base.requests, &files);
+
     let https = Https {
         id: base.id,
         requests: base.requests.clone(),
@@ -75,6 +76,7 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc, folder: PathBuf, devices_file: Pa
         port_fault: Arc::default(),
         panel: watch::Sender::new(None),
     };
+
     base.supervise_with("certificate renewal", https.clone(), |_, https| https.keep_renewing());
     https
 }
@@ -82,7 +84,9 @@ pub(crate) fn start(base: &Base, rpc: NodeRpc, folder: PathBuf, devices_file: Pa
 impl Https {
     /// Serves the local network from now on, while the cluster has a certificate.
     pub(crate) fn listen(&self, base: &Base, gateway: Gateway) {
-        base.supervise_with("HTTPS port", (self.clone(), gateway), listener::run);
+        base.supervise_with("HTTPS port", (self.clone(), gateway), |base, (https, gateway)| {
+            listener::run(base, https, gateway)
+        });
     }
 
     /// Returns the devices that are paired with this node.

@@ -1,4 +1,5 @@
-//! MCP servers of the cluster: requests to them, and lists of their tools, resources and prompts.
+//! MCP (Model Context Protocol) servers of the cluster: requests to them, and lists of their tools,
+//! resources and prompts.
 //!
 //! Each node follows all servers and caches their lists, which stay complete while a server starts,
 //! moves or is lost. Messages pass unchanged, except for their ids: a node does not interpret
@@ -35,7 +36,7 @@ pub(crate) use tools::{McpTool, find_tools, prefix, prefixed_name};
 pub(crate) struct McpServers {
     gateway: Gateway,
     lists: Arc<watch::Sender<ServerLists>>,
-    /// Text for models of each server that has any.
+    /// Instructions that each server gives to models, if it gives any.
     instructions: Arc<Mutex<BTreeMap<Name, String>>>,
 }
 
@@ -95,7 +96,7 @@ impl McpServers {
         self.instructions.lock().clone()
     }
 
-    /// Returns the lists of all servers, also of those that do not run at the moment.
+    /// Returns the lists of all servers, including the servers that do not run at the moment.
     pub(crate) fn lists(&self) -> watch::Receiver<ServerLists> {
         self.lists.subscribe()
     }
@@ -103,10 +104,17 @@ impl McpServers {
     /// Returns the number of tools of each server that has listed them.
     pub(crate) fn tool_counts(&self) -> BTreeMap<Name, u32> {
         let servers = self.lists.borrow();
-        let counts = servers.iter().filter_map(|(agent, lists)| {
-            Some((agent.clone(), u32::try_from(lists.get(&McpList::Tools)?.len()).ok()?))
-        });
-        counts.collect()
+
+        let mut counts = BTreeMap::new();
+        for (agent, lists) in servers.iter() {
+            if let Some(tools) = lists.get(&McpList::Tools)
+                && let Ok(count) = u32::try_from(tools.len())
+            {
+                counts.insert(agent.clone(), count);
+            }
+        }
+
+        counts
     }
 
     /// Sends the request of a client like [`Self::send`], and counts it with the HTTP status that
@@ -120,11 +128,14 @@ impl McpServers {
     ) -> McpResult {
         let mut count = self.gateway.meters().begin(Some(agent));
         let result = self.send(agent, method, params, notifications).await;
-        count.finish(match &result {
+
+        let status = match &result {
             Ok(_) => 200,
             Err(error) if is_callers_mistake(error.code) => 400,
             Err(_) => 500,
-        });
+        };
+        count.finish(status);
+
         result
     }
 
@@ -141,28 +152,36 @@ impl McpServers {
         params: &Members,
         notifications: &mpsc::Sender<String>,
     ) -> McpResult {
+        // Each request has its own connection, so the id can always be the same.
         let request = object([
             ("jsonrpc", encode("2.0")),
             ("id", encode(&1)),
             ("method", encode(method)),
             ("params", encode(params)),
         ]);
+
         'attempts: for _ in 0..MAX_ATTEMPTS {
             let Some((mut connection, _)) = self.connect(agent).await? else { continue };
             // If sending fails, the following read fails too.
-            let _sent = connection.send(request.get()).await;
+            let _ = connection.send(request.get()).await;
+
             while let Some(message) = connection.next().await {
                 match parse_response(&message) {
                     Some(Err(_)) if is_undelivered(&message) => continue 'attempts,
                     Some(result) => return result,
-                    // A failed send means that the client has gone, which cancels this request too.
-                    None => drop(notifications.send(message).await),
+                    None => {
+                        // Sending fails if the client has gone, which cancels this request too.
+                        let _ = notifications.send(message).await;
+                    }
                 }
             }
+
+            // The server was lost, and may have received the request before that.
             if method == "tools/call" {
                 break;
             }
         }
+
         let text = format!("the server of {agent} was lost; the request may have been executed");
         Err(McpError::failed(text))
     }
@@ -173,12 +192,18 @@ impl McpServers {
         &self,
         agent: &Name,
     ) -> Result<Option<(McpConnection, Box<RawValue>)>, McpError> {
-        let result = self.gateway.connect_mcp(agent).await;
-        let mut connection = result.map_err(|error| McpError::failed(error.to_string()))?;
+        let mut connection = self
+            .gateway
+            .connect_mcp(agent)
+            .await
+            .map_err(|error| McpError::failed(error.to_string()))?;
         let Some(message) = connection.next().await else { return Ok(None) };
-        let description =
-            parse_response(&message).unwrap_or_else(|| Err(malformed_response(&message)))?;
-        Ok(Some((connection, description)))
+
+        match parse_response(&message) {
+            Some(Ok(description)) => Ok(Some((connection, description))),
+            Some(Err(error)) => Err(error),
+            None => Err(malformed_response(&message)),
+        }
     }
 }
 
@@ -195,8 +220,8 @@ pub(crate) fn parse_response(message: &str) -> Option<McpResult> {
 /// Returns `true` for the error response by which a node reports that its server did not get the
 /// request. Such a response has the id `null`.
 fn is_undelivered(error: &str) -> bool {
-    let members = serde_json::from_str::<Members>(error);
-    members.is_ok_and(|members| members.get("id").is_some_and(|id| id.get() == "null"))
+    let Ok(members) = serde_json::from_str::<Members>(error) else { return false };
+    members.get("id").is_some_and(|id| id.get() == "null")
 }
 
 /// Creates the error for a message of a server that is not a valid response.

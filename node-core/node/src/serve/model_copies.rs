@@ -1,7 +1,7 @@
 //! Copies of models between members: models of Ollama, and GGUF files.
 //!
 //! The receiver keeps a queue of copies, and reads each model from its source through tunnels. The
-//! bytes go from the source's file to their final place, past the content store.
+//! bytes go straight from the source's file to their final place, and bypass the blob store.
 //!
 //! # Invariants
 //!
@@ -42,22 +42,30 @@ use crate::{base::Base, rpc::NodeRpc};
 /// Serves the models of this node, and continues the copies that its data folder records.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc, data_dir: &Path) -> CopyQueue {
     let queue = CopyQueue::open(data_dir.join("model-copies.json"), data_dir.join("models"));
-    let (host, offers) = (base.host.clone(), queue.clone());
+
+    // As a source, this node sends its models to other members.
+    let host = base.host.clone();
+    let offers = queue.clone();
     base.tunnels.register(move |from, ModelFilesRequest(item), tunnel| {
         source::serve(host.clone(), offers.clone(), from, item, tunnel)
     });
+
+    // As a receiver, it works through its queue, in which members start, list and cancel copies.
     let receiver = runner::CopyRunner::new(base, queue.clone());
     base.supervise_with("model copies", receiver.clone(), runner::run);
     rpc.register(move |from, query: StartCopyQuery| {
         let receiver = receiver.clone();
         async move { Some(receiver.accept(from, query.sources).await) }
     });
-    let listed = queue.clone();
-    rpc.register(move |_, CopiesQuery| ready(Some(listed.views())));
-    let cancelled = queue.clone();
+
+    let queue_for_list = queue.clone();
+    rpc.register(move |_, CopiesQuery| ready(Some(queue_for_list.views())));
+
+    let queue_for_cancel = queue.clone();
     rpc.register(move |_, CancelCopyQuery { model }| {
-        let queue = cancelled.clone();
+        let queue = queue_for_cancel.clone();
         async move { Some(queue.remove(&model).await) }
     });
+
     queue
 }

@@ -1,9 +1,10 @@
 //! Models of the cluster: their servers, and the choice of a server for each request.
 //!
 //! A server is an agent whose port speaks the API of OpenAI: a program, a container, or an endpoint
-//! that runs already, on the node or behind a URL. Each node asks its own servers for their models, and
-//! the members exchange [reports](ModelReport). Every node therefore lists models and chooses servers
-//! from memory, without waiting for another node. The requests themselves pass through `gateway`.
+//! that runs already, on the node or behind a URL. Each node asks its own servers for their models,
+//! and the members exchange [reports](ModelReport). Every node therefore lists models and chooses
+//! servers from memory, without waiting for another node. A member whose reports have stopped is
+//! *silent*, and may be asleep. The requests themselves pass through `gateway`.
 
 mod answer;
 mod candidates;
@@ -82,6 +83,7 @@ struct ModelTable {
     uses: BTreeMap<ModelUser, ModelUsage>,
     /// Hash and server of each recent conversation, the oldest first.
     conversations: VecDeque<(u64, Name)>,
+    /// Tokens that each server has used today, merged from all members.
     today: DailyTokens,
     /// Key of this node's entries in `today`.
     writer: Option<WriterKey>,
@@ -106,12 +108,17 @@ impl Models {
     /// Returns the report of this node.
     pub(crate) fn report(&self) -> ModelReport {
         let table = self.table.lock();
-        let server = |(agent, (models, _)): (&Name, &(Vec<ServedModel>, Instant))| ModelServer {
-            agent: agent.clone(),
-            models: models.clone(),
-        };
+        let servers = table
+            .local
+            .iter()
+            .map(|(agent, (models, _))| ModelServer {
+                agent: agent.clone(),
+                models: models.clone(),
+            })
+            .collect();
+
         ModelReport {
-            servers: table.local.iter().map(server).collect(),
+            servers,
             uses: table.uses.iter().map(|(user, usage)| (user.clone(), *usage)).collect(),
             today: table.today.clone(),
             speeds: table.routing.reported_speeds(),
@@ -122,9 +129,15 @@ impl Models {
     /// Returns the reports of the other members that are younger than `MODEL_TTL`.
     pub(crate) fn reports(&self) -> Vec<(NodeId, ModelReport)> {
         let table = self.table.lock();
-        let recent_reports =
-            table.reports.iter().filter(|(_, (_, arrived_at))| arrived_at.elapsed() < MODEL_TTL);
-        recent_reports.map(|(node, (report, _))| (*node, report.clone())).collect()
+
+        let mut recent_reports = Vec::new();
+        for (node, (report, arrived_at)) in &table.reports {
+            if arrived_at.elapsed() < MODEL_TTL {
+                recent_reports.push((*node, report.clone()));
+            }
+        }
+
+        recent_reports
     }
 
     /// Returns the usage of the keys that this node has not written yet.
@@ -135,15 +148,19 @@ impl Models {
     /// Returns the servers that speak the API of Ollama, and have a model.
     pub(crate) fn ollama_servers(&self) -> BTreeSet<Name> {
         let table = self.table.lock();
-        let models = table.served_models().filter(|it| it.model.facts.is_ollama && !it.is_silent());
-        models.map(|it| it.agent.clone()).collect()
+        table
+            .served_models()
+            .filter(|candidate| candidate.model.facts.is_ollama && !candidate.is_silent())
+            .map(|candidate| candidate.agent.clone())
+            .collect()
     }
 
     /// Returns `true` if servers list a model, and none of them is an Ollama.
     pub(crate) fn lacks_ollama(&self, model: &str) -> bool {
         let table = self.table.lock();
         let candidates = table.candidates(model);
-        !candidates.is_empty() && candidates.iter().all(|it| !it.model.facts.is_ollama)
+        let has_ollama = candidates.iter().any(|candidate| candidate.model.facts.is_ollama);
+        !candidates.is_empty() && !has_ollama
     }
 
     /// Looks for servers on this machine that a person may share.
@@ -155,7 +172,10 @@ impl Models {
     fn set_local(&self, servers: Vec<ModelServer>) {
         let mut table = self.table.lock();
         let now = Instant::now();
-        table.local.extend(servers.into_iter().map(|server| (server.agent, (server.models, now))));
+        for server in servers {
+            table.local.insert(server.agent, (server.models, now));
+        }
+
         table.local.retain(|_, (_, responded_at)| now - *responded_at < MODEL_TTL);
     }
 
@@ -180,6 +200,7 @@ impl Models {
     /// Returns all models by id, each with its creation time in seconds since 1970 and its servers.
     pub(crate) fn list(&self) -> BTreeMap<String, (u64, Vec<Name>)> {
         let table = self.table.lock();
+
         let mut list = BTreeMap::<String, (u64, Vec<Name>)>::new();
         for (agent, models, _) in table.servers() {
             for ServedModel { id, created, .. } in models {
@@ -191,44 +212,61 @@ impl Models {
                 }
             }
         }
+
         list
     }
 
     /// Returns the servers that have the model of a request, in the order of preference.
     pub(crate) fn hosts(&self, query: &ModelQuery) -> Vec<Name> {
         let table = self.table.lock();
-        let mut candidates = table.candidates(&query.model);
-        candidates.retain(|it| query.suits(it.model));
-        candidates.retain(|candidate| !candidate.is_expired());
-        candidates.retain(|it| query.spread.as_ref().is_none_or(|spread| spread.admits(it.agent)));
-        let mut hosts: Vec<ModelHost> = candidates.iter().map(|it| table.host(it)).collect();
-        // A first message has no earlier messages in a cache, even if it was sent before.
-        let key = query.conversation.filter(|_| query.is_follow_up);
-        let conversation = table.conversations.iter().find(|(stored, _)| Some(*stored) == key);
-        choice::sort(&mut hosts, conversation.map(|(_, agent)| agent), query.spread.as_ref());
-        if let Some((spread, host)) = query.spread.as_ref().zip(hosts.first()) {
-            spread.count(host.node);
+        let spread = query.spread.as_ref();
+
+        let mut hosts: Vec<ModelHost> = Vec::new();
+        for candidate in table.candidates(&query.model) {
+            let can_serve = query.suits(candidate.model) && !candidate.is_expired();
+            if can_serve && spread.is_none_or(|spread| spread.admits(candidate.agent)) {
+                hosts.push(table.host(&candidate));
+            }
         }
+        choice::sort(&mut hosts, table.conversation_server(query), spread);
+
+        // Counting the choice makes the next request of the same group prefer another computer.
+        if let Some(spread) = spread
+            && let Some(first_choice) = hosts.first()
+        {
+            spread.count(first_choice.node);
+        }
+
         hosts.into_iter().map(|host| host.agent).collect()
     }
 
     /// Returns the silent members whose last report has the requested model, each with its server.
-    /// The list is empty if a node that is not silent has the model. A fallback neither wakes its
-    /// computer in the place of another server, nor keeps the computer of another server asleep.
+    /// These are worth waking. The list is empty if a node that is not silent has the model.
     pub(crate) fn silent_servers(&self, query: &ModelQuery) -> Vec<(NodeId, Name)> {
         let table = self.table.lock();
         let mut candidates = table.candidates(&query.model);
-        candidates.retain(|it| query.suits(it.model));
-        let is_regular = |it: &Candidate<'_>| {
-            table.routing.priority(it.agent, it.model) < ServerPriority::Fallback
+        candidates.retain(|candidate| query.suits(candidate.model));
+
+        // A fallback server counts only if there is no regular server. It is neither woken instead
+        // of a regular server, nor does it keep the computer of a regular server asleep.
+        let is_regular = |candidate: &Candidate<'_>| {
+            table.routing.priority(candidate.agent, candidate.model) < ServerPriority::Fallback
         };
         if candidates.iter().any(is_regular) {
             candidates.retain(is_regular);
         }
+
         if !candidates.iter().all(Candidate::is_silent) {
             return Vec::new();
         }
-        candidates.iter().filter_map(|it| Some((it.node?, it.agent.clone()))).collect()
+
+        let mut servers = Vec::new();
+        for candidate in candidates {
+            if let Some(node) = candidate.node {
+                servers.push((node, candidate.agent.clone()));
+            }
+        }
+        servers
     }
 
     /// Returns `true` if a server of the cluster itself has a model, or had it when it last ran.
@@ -240,6 +278,7 @@ impl Models {
     /// conversation goes there too.
     pub(crate) fn remember_server(&self, query: &ModelQuery, agent: &Name) {
         let Some(key) = query.conversation else { return };
+
         let mut table = self.table.lock();
         table.conversations.retain(|(stored_key, _)| *stored_key != key);
         table.conversations.push_back((key, agent.clone()));
@@ -254,34 +293,39 @@ impl Models {
         self.track(agent, model, program, id)
     }
 
-    /// Counts a request that runs no model, such as one that counts tokens. It shows no speed, and
-    /// so is no trial of its server.
+    /// Counts a request that runs no model, such as a request to count tokens. It says nothing
+    /// about the speed of its server, and so does not count as a trial of that server.
     pub(crate) fn begin_free(&self, agent: &Name, model: &str, program: &str) -> ModelRequest {
         let id = {
             let table = self.table.lock();
             let candidates = table.candidates(model);
-            candidates.iter().find(|it| it.agent == agent).map(|it| it.model.id.clone())
+            candidates
+                .iter()
+                .find(|candidate| candidate.agent == agent)
+                .map(|candidate| candidate.model.id.clone())
         };
         self.track(agent, model, program, id)
     }
 
     /// Adds a request to those in flight. `id` is the server's name of the model.
     fn track(&self, agent: &Name, model: &str, program: &str, id: Option<String>) -> ModelRequest {
-        let agent = agent.clone();
-        let program = program.to_owned();
-        let mut table = self.table.lock();
-        let (model, alias) = match &id {
-            // Other servers than Ollama need their own spelling, so another case counts as an alias.
+        // Servers other than Ollama need their exact spelling, so a name that differs only in case
+        // counts as an alias too.
+        let (counted_model, alias) = match &id {
             Some(id) if !matches_model_name(id, model) || !id.starts_with(model) => {
                 (id.clone(), Some(model.to_owned()))
             }
-            Some(_) | None => (model.to_owned(), None),
+            _ => (model.to_owned(), None),
         };
-        let mut user = ModelUser { agent, model, program };
+        let mut user =
+            ModelUser { agent: agent.clone(), model: counted_model, program: program.to_owned() };
+
+        let mut table = self.table.lock();
         if table.uses.len() >= MAX_USERS && !table.uses.contains_key(&user) {
             user.program.clear();
         }
         table.uses.entry(user.clone()).or_default().in_flight += 1;
+
         ModelRequest {
             models: self.clone(),
             user,
@@ -295,10 +339,24 @@ impl Models {
 }
 
 impl ModelTable {
+    /// Returns the server that last answered in the conversation of `query`, and may still have its
+    /// earlier messages in a cache.
+    fn conversation_server(&self, query: &ModelQuery) -> Option<&Name> {
+        // A first message has no earlier messages in a cache, even if it was sent before.
+        if !query.is_follow_up {
+            return None;
+        }
+
+        let key = query.conversation?;
+        let (_, agent) = self.conversations.iter().find(|(stored_key, _)| *stored_key == key)?;
+        Some(agent)
+    }
+
     /// Iterates over all known servers as `(agent, models, is_silent)`.
     fn servers(&self) -> impl Iterator<Item = (&Name, &[ServedModel], bool)> {
         let local_servers =
             self.local.iter().map(|(agent, (models, _))| (agent, models.as_slice(), false));
+
         let recent_reports =
             self.reports.values().filter(|(_, arrived_at)| arrived_at.elapsed() < MODEL_TTL);
         let remote_servers = recent_reports.flat_map(|(report, arrived_at)| {
@@ -308,13 +366,16 @@ impl ModelTable {
                 .iter()
                 .map(move |server| (&server.agent, server.models.as_slice(), is_silent))
         });
+
         local_servers.chain(remote_servers)
     }
 
     /// Iterates over the reports of the members that are not silent.
     fn fresh_reports(&self) -> impl Iterator<Item = &ModelReport> {
-        let reports = self.reports.values();
-        reports.filter(|(_, at)| at.elapsed() <= REPORT_TIMEOUT).map(|(report, _)| report)
+        self.reports
+            .values()
+            .filter(|(_, arrived_at)| arrived_at.elapsed() <= REPORT_TIMEOUT)
+            .map(|(report, _)| report)
     }
 
     /// Iterates over the uses of a server by all members.
@@ -328,12 +389,11 @@ impl ModelTable {
 /// Returns `true` if the requested name `model` refers to a server's model `id`. Ollama lets
 /// clients omit the tag `:latest`, and ignores the case of letters.
 fn matches_model_name(id: &str, model: &str) -> bool {
-    id.split_at_checked(model.len()).is_some_and(|(name, rest)| {
-        name.eq_ignore_ascii_case(model) && matches!(rest, "" | ":latest")
-    })
+    let Some((name, rest)) = id.split_at_checked(model.len()) else { return false };
+    name.eq_ignore_ascii_case(model) && matches!(rest, "" | ":latest")
 }
 
-/// Request in flight.
+/// Request to a model, which counts as in flight until it is dropped.
 #[derive(Debug)]
 pub(crate) struct ModelRequest {
     models: Models,
@@ -345,13 +405,16 @@ pub(crate) struct ModelRequest {
     /// Task of the connection to the server.
     connection: Option<Task>,
     dialect: ApiDialect,
+    /// Charges the tokens of the response to the client's key, if the client has one.
     charge: Option<KeyCharge>,
 }
 
 impl ModelRequest {
     /// Returns the alias that the request names, and the id that the server expects in its place.
     pub(crate) fn alias(&self) -> Option<(&str, &str)> {
-        self.alias.as_deref().zip(self.id.as_deref())
+        let alias = self.alias.as_deref()?;
+        let id = self.id.as_deref()?;
+        Some((alias, id))
     }
 
     /// Attaches the task of the connection, which is aborted when the request ends. The server then
@@ -371,6 +434,7 @@ impl ModelRequest {
         if let Some(charge) = &self.charge {
             charge.settle(input_tokens, output_tokens);
         }
+
         let output_ms = if output_tokens == 0 { 0 } else { duration.as_millis() };
         let response_usage = ModelUsage {
             in_flight: 0,
@@ -379,14 +443,18 @@ impl ModelRequest {
             output_tokens,
             output_ms: output_ms.try_into().unwrap_or(u64::MAX),
         };
+
         let mut table = self.models.table.lock();
         if let Some(usage) = table.uses.get_mut(&self.user) {
             usage.add(&response_usage);
         }
-        if let Some(id) = self.id.clone().filter(|_| input_tokens > 0 || output_tokens > 0) {
-            let record = table.routing.speed_mut(self.user.agent.clone(), id);
+
+        let has_tokens = input_tokens > 0 || output_tokens > 0;
+        if has_tokens && let Some(id) = &self.id {
+            let record = table.routing.speed_mut(self.user.agent.clone(), id.clone());
             record.record_answer(output_tokens, duration);
         }
+
         // The fallback is never used: a node without a source of randomness does not start.
         let writer = *table.writer.get_or_insert_with(|| entropy::bytes().unwrap_or_default());
         table.today.add(&self.user.agent, writer, input_tokens.saturating_add(output_tokens));

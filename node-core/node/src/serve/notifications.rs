@@ -1,7 +1,8 @@
 //! Delivery of notifications about problems and questions, by HTTP and by email.
 //!
-//! The node decides which message is due, and when to try again: `covey_node_logic::problems`. This module
-//! makes single attempts, and reports their outcomes.
+//! `covey_node_logic::problems` decides which message is due, and when to try again. This module
+//! words the messages, makes single attempts, and reports their outcomes back to the node. A
+//! receiver is a destination from the settings: a webhook, a topic of ntfy, or an email address.
 
 mod delivery;
 mod mail;
@@ -30,7 +31,8 @@ use crate::{
 pub(crate) use delivery::deliver;
 pub(crate) use message::OutgoingMessage;
 
-/// Interval between checks, and so between two messages to a receiver; nodes measure as often.
+/// Interval between checks, and therefore between two messages to a receiver. Nodes take their
+/// measurements at the same interval.
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Time for the Raft leader to confirm the open questions; messages about problems wait as long.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
@@ -49,8 +51,10 @@ async fn run(base: Base, rpc: NodeRpc, values: watch::Receiver<Arc<Values>>) {
     let mut attempts = JoinSet::new();
     let mut started = StartedAttempts::default();
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+
     while ticks.next().await {
         reap(&mut attempts);
+
         let values = Arc::clone(&values.borrow());
         if values.alert_targets.as_slice().is_empty() || !is_any_due(&base, &started).await {
             continue;
@@ -59,14 +63,11 @@ async fn run(base: Base, rpc: NodeRpc, values: watch::Receiver<Arc<Values>>) {
         // Both steps may take seconds, so the messages are worded after them.
         let panels = PairedPanels::find(base.id, &rpc).await;
         let questions = confirmed_questions(&base).await;
-        let word = move |node: &Node| -> Vec<(OutgoingMessage, Notification)> {
-            let with_message = |due: Notification| {
-                Some((OutgoingMessage::from_content(&due.content, node, &questions, &panels)?, due))
-            };
-            due_notifications(node, &questions).into_iter().filter_map(with_message).collect()
-        };
+        let messages =
+            base.requests.read(move |node| due_messages(node, &questions, &panels)).await;
 
-        for (message, notification) in base.requests.read(word).await.unwrap_or_default() {
+        for (message, notification) in messages.unwrap_or_default() {
+            // A notification stays due until the node learns the outcome of its attempt.
             if !started.contains(&notification) {
                 started.insert(&notification);
                 attempts.spawn(attempt(base.clone(), Arc::clone(&values), notification, message));
@@ -89,41 +90,74 @@ impl StartedAttempts {
     }
 }
 
-/// Checks for work without using the network.
+/// Whether a notification waits for an attempt. This check does not use the network.
 async fn is_any_due(base: &Base, started: &StartedAttempts) -> bool {
-    let group = base.consensus.group().filter(|group| !group.voters().is_lost());
-    let questions = group.map(|group| {
-        let clock = group.raft_clock();
-        group.read_local(|state| open_questions(state, clock)).0
-    });
+    let questions = match base.consensus.group() {
+        Some(group) if !group.voters().is_lost() => {
+            let clock = group.raft_clock();
+            let (questions, _) = group.read_local(|state| open_questions(state, clock));
+            questions
+        }
+        _ => Vec::new(),
+    };
 
-    let questions = questions.unwrap_or_default();
     let due = base.requests.read(move |node| due_notifications(node, &questions)).await;
     due.unwrap_or_default().iter().any(|notification| !started.contains(notification))
 }
 
-/// Returns the open questions; none without a majority, which may have answered them meanwhile.
+/// Returns the open questions. The list is empty if no majority is reachable, because the questions
+/// may have been answered on the other side of a partition.
 async fn confirmed_questions(base: &Base) -> Vec<QuestionView> {
-    let group = base.consensus.group().filter(|group| !group.voters().is_lost());
-    let Some(group) = group else { return Vec::new() };
+    let Some(group) = base.consensus.group() else { return Vec::new() };
+    if group.voters().is_lost() {
+        return Vec::new();
+    }
+
+    // The empty read brings the local replica up to date.
     if group.read_linearizable(CONFIRM_TIMEOUT, |_| ()).await.is_err() {
         return Vec::new();
     }
 
     let clock = group.raft_clock();
-    group.read_local(|state| open_questions(state, clock)).0
+    let (questions, _) = group.read_local(|state| open_questions(state, clock));
+    questions
 }
 
 fn open_questions(state: &ClusterState, raft_clock: u64) -> Vec<QuestionView> {
-    let open = state.questions().iter_open().filter(|question| question.deadline > raft_clock);
-    open.map(QuestionView::from).collect()
+    state
+        .questions()
+        .iter_open()
+        .filter(|question| question.deadline > raft_clock)
+        .map(QuestionView::from)
+        .collect()
 }
 
 fn due_notifications(node: &Node, questions: &[QuestionView]) -> Vec<Notification> {
-    let receipt = |question: &QuestionView| QuestionReceipt { id: question.id, asked: question.at };
-    node.due_notifications(&questions.iter().map(receipt).collect::<Vec<_>>())
+    let receipts: Vec<_> = questions
+        .iter()
+        .map(|question| QuestionReceipt { id: question.id, asked: question.at })
+        .collect();
+    node.due_notifications(&receipts)
 }
 
+/// Words a message for each notification that is due.
+fn due_messages(
+    node: &Node,
+    questions: &[QuestionView],
+    panels: &PairedPanels,
+) -> Vec<(OutgoingMessage, Notification)> {
+    let mut messages = Vec::new();
+    for due in due_notifications(node, questions) {
+        if let Some(message) = OutgoingMessage::from_content(&due.content, node, questions, panels)
+        {
+            messages.push((message, due));
+        }
+    }
+
+    messages
+}
+
+/// Tries once to deliver a message, and reports the outcome to the node.
 async fn attempt(
     base: Base,
     values: Arc<Values>,
@@ -137,5 +171,5 @@ async fn attempt(
 
     // A closed queue means that the node has stopped; the next sender then repeats the message.
     let outcome = DeliveryOutcome { notification, error };
-    drop(base.inputs.send(Input::Notified(Box::new(outcome))).await);
+    let _ = base.inputs.send(Input::Notified(Box::new(outcome))).await;
 }

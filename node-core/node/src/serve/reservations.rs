@@ -1,6 +1,10 @@
 //! Reservations that are in force, as this node knows them.
+//!
+//! A reservation gives its holder, the user of one member, the sole use of a computer or a model
+//! for some time. This module looks reservations up, and describes them to those who are turned
+//! away.
 
-use chrono::{DateTime, Timelike as _};
+use chrono::{DateTime, NaiveDateTime, Timelike as _};
 use chrono_tz::Tz;
 use covey_cluster_logic::market::reservation::{ActiveReservation, ReservationTarget};
 use covey_node_logic::{Node, node::NodeView};
@@ -16,10 +20,13 @@ use crate::base::requests::RequestQueue;
 /// ends without a majority.
 pub(crate) fn active_reservations(consensus: &ConsensusHandle) -> Vec<ActiveReservation> {
     let Some(group) = consensus.group() else { return Vec::new() };
-    group.read_local(|state| state.economics().reservations().active(clock::wall())).0
+
+    let (reservations, _) =
+        group.read_local(|state| state.economics().reservations().active(clock::wall()));
+    reservations
 }
 
-/// Returns the reservation that keeps the user of the node `user` from `computer`.
+/// Returns the reservation of `computer`, unless the node `user` holds it.
 pub(crate) fn held_by_other(
     consensus: &ConsensusHandle,
     computer: NodeId,
@@ -37,6 +44,7 @@ pub(crate) fn describe(reservation: &ActiveReservation, nodes: &[NodeView]) -> S
     } else {
         member_name(reservation.holder, nodes)
     };
+
     format!("{target} is reserved for {holder} until {}", format_local_time(reservation.end))
 }
 
@@ -58,23 +66,31 @@ pub(crate) fn target_name(target: &ReservationTarget, nodes: &[NodeView]) -> Str
 
 /// Returns the name of a member, or else the short id.
 pub(crate) fn member_name(id: NodeId, nodes: &[NodeView]) -> String {
-    nodes.iter().find(|node| node.id == id).map_or_else(|| id.short(), |node| node.name.clone())
+    match nodes.iter().find(|node| node.id == id) {
+        Some(node) => node.name.clone(),
+        None => id.short(),
+    }
 }
 
-/// Returns the time zone of this computer.
-pub(crate) fn local_zone() -> Tz {
-    iana_time_zone::get_timezone().ok().and_then(|zone| zone.parse().ok()).unwrap_or(Tz::UTC)
+/// Returns the time zone of this computer, or UTC if the zone is unknown.
+#[must_use]
+pub fn local_zone() -> Tz {
+    let Ok(name) = iana_time_zone::get_timezone() else { return Tz::UTC };
+    name.parse().unwrap_or(Tz::UTC)
 }
 
 /// Formats a time in the zone of this computer: `18:00` today, and else `2027-01-31 18:00`.
 #[must_use]
 pub fn format_local_time(time: Wall) -> String {
     let zone = local_zone();
-    let [time, now] = [time, clock::wall()].map(|Wall(ms)| {
-        let utc = DateTime::from_timestamp_millis(ms.cast_signed()).unwrap_or_default();
-        utc.with_timezone(&zone).naive_local()
-    });
+    let time = time_in_zone(time, zone);
+    let now = time_in_zone(clock::wall(), zone);
 
     let time_of_day = format!("{:02}:{:02}", time.hour(), time.minute());
     if time.date() == now.date() { time_of_day } else { format!("{} {time_of_day}", time.date()) }
+}
+
+fn time_in_zone(Wall(ms): Wall, zone: Tz) -> NaiveDateTime {
+    let utc = DateTime::from_timestamp_millis(ms.cast_signed()).unwrap_or_default();
+    utc.with_timezone(&zone).naive_local()
 }

@@ -37,25 +37,40 @@ impl PeerQuery for ScrapeQuery {
     type Response = String;
 }
 
-/// Gauge of services: name, description, and the share of a replica.
-type ServiceGauge = (&'static str, &'static str, fn(&AgentView) -> Option<u32>);
+/// Gauge with one value for each service, which is the sum over its replicas.
+struct ServiceGauge {
+    name: &'static str,
+    doc: &'static str,
+    /// Returns the contribution of a replica; `None` if it is not measured.
+    share_of: fn(&AgentView) -> Option<u32>,
+}
 
 const SERVICE_GAUGES: [ServiceGauge; 5] = [
-    ("covey_service_desired_replicas", "Replicas that should run.", |agent| {
-        Some(agent.should_run.into())
-    }),
-    ("covey_service_healthy_replicas", "Replicas that run and are healthy.", |agent| {
-        Some((agent.health == AgentHealth::Healthy).into())
-    }),
-    ("covey_service_recent_requests", "Requests through gateways in the last minute.", |agent| {
-        agent.traffic?.requests_per_min
-    }),
-    ("covey_service_recent_errors", "Server errors in the last minute.", |agent| {
-        agent.traffic?.errors_per_min
-    }),
-    ("covey_service_connections", "Open connections through gateways.", |agent| {
-        agent.traffic?.connections
-    }),
+    ServiceGauge {
+        name: "covey_service_desired_replicas",
+        doc: "Replicas that should run.",
+        share_of: |agent| Some(agent.should_run.into()),
+    },
+    ServiceGauge {
+        name: "covey_service_healthy_replicas",
+        doc: "Replicas that run and are healthy.",
+        share_of: |agent| Some((agent.health == AgentHealth::Healthy).into()),
+    },
+    ServiceGauge {
+        name: "covey_service_recent_requests",
+        doc: "Requests through gateways in the last minute.",
+        share_of: |agent| agent.traffic?.requests_per_min,
+    },
+    ServiceGauge {
+        name: "covey_service_recent_errors",
+        doc: "Server errors in the last minute.",
+        share_of: |agent| agent.traffic?.errors_per_min,
+    },
+    ServiceGauge {
+        name: "covey_service_connections",
+        doc: "Open connections through gateways.",
+        share_of: |agent| agent.traffic?.connections,
+    },
 ];
 
 /// Answers the queries of members that are scraped.
@@ -67,6 +82,7 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc, monitor: Monitor, models: Models
         if let Some(group) = consensus.group() {
             write_raft(&mut text, &group.view());
         }
+
         ready(Some(text.0))
     });
 }
@@ -77,28 +93,34 @@ pub(crate) async fn cluster_page(
     rpc: &NodeRpc,
     consensus: &ConsensusHandle,
 ) -> String {
-    let is_up = |node: &NodeView| {
-        matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
-    };
     let live_nodes: Vec<NodeId> =
         views.nodes.iter().filter(|node| is_up(node)).map(|node| node.id).collect();
     let responses = rpc.query_all(&live_nodes, &ScrapeQuery).await;
+
+    // A member that sent no metrics gets a page too, so that its absence can raise an alert.
     let mut pages = Vec::new();
     for node in &views.nodes {
         let response = responses.iter().find(|(id, _)| *id == node.id);
         let page = response.and_then(|(_, page)| page.as_deref());
+
         let mut text = PrometheusText::default();
         text.gauge("covey_node_up", "1 if the member is reachable.", is_up(node).into());
         text.gauge("covey_node_scraped", "1 if the member sent metrics.", page.is_some().into());
         pages.push((label_of(node, &views.nodes), text.0 + page.unwrap_or_default()));
     }
+
     let mut text = PrometheusText::merge(&pages);
     write_problems(&mut text, views);
     write_services(&mut text, &views.agents);
     if let Some(group) = consensus.group() {
         group.read_local(|state| write_tasks(&mut text, state.tasks()));
     }
+
     text.0
+}
+
+fn is_up(node: &NodeView) -> bool {
+    matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming)
 }
 
 /// Returns the name of a node, with the short id if two members have that name.
@@ -113,6 +135,7 @@ fn label_of(node: &NodeView, nodes: &[NodeView]) -> String {
 fn write_raft(text: &mut PrometheusText, group: &GroupView) {
     let is_leader = group.role == RaftRole::Leader;
     let is_voter = is_leader || group.role == RaftRole::Voter;
+
     text.gauge("covey_raft_leader", "1 if the node is the leader.", is_leader.into());
     text.gauge("covey_raft_voter", "1 if the node votes.", is_voter.into());
     text.gauge("covey_raft_term", "Latest term that the node knows.", group.term);
@@ -125,6 +148,7 @@ fn write_raft(text: &mut PrometheusText, group: &GroupView) {
 fn write_problems(text: &mut PrometheusText, views: &Views) {
     const NAME: &str = "covey_problems";
     text.head(NAME, "Open problems, as the scraped node lists them.", "gauge");
+
     for (severity, label) in
         [(ProblemSeverity::Critical, "critical"), (ProblemSeverity::Warning, "warning")]
     {
@@ -134,13 +158,14 @@ fn write_problems(text: &mut PrometheusText, views: &Views) {
 }
 
 fn write_services(text: &mut PrometheusText, agents: &[AgentView]) {
-    for (name, doc, share_of) in SERVICE_GAUGES {
+    for ServiceGauge { name, doc, share_of } in SERVICE_GAUGES {
         let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
         for agent in agents {
             let Some(share) = share_of(agent) else { continue };
             let service = agent.replica_of.as_ref().unwrap_or(&agent.id);
             *sums.entry(service.as_str()).or_default() += f64::from(share);
         }
+
         text.head(name, doc, "gauge");
         for (service, sum) in sums {
             text.line(name, &[("service", service)], sum);
@@ -157,17 +182,21 @@ fn write_tasks(text: &mut PrometheusText, tasks: &Tasks) {
         (TaskPhase::Expired, "expired"),
         (TaskPhase::Cancelled, "cancelled"),
     ];
-    let mut counts: BTreeMap<(bool, TaskPhase), u32> = BTreeMap::new();
+
+    let mut job_counts: BTreeMap<TaskPhase, u32> = BTreeMap::new();
+    let mut task_counts: BTreeMap<TaskPhase, u32> = BTreeMap::new();
     for (_, task) in tasks.iter() {
-        *counts.entry((task.spec.queue.is_job(), task.phase())).or_default() += 1;
+        let counts = if task.spec.queue.is_job() { &mut job_counts } else { &mut task_counts };
+        *counts.entry(task.phase()).or_default() += 1;
     }
-    for (name, doc, is_job) in [
-        ("covey_jobs", "Open jobs, and ended jobs that are still listed.", true),
-        ("covey_tasks", "Open tasks, and ended tasks that are still listed.", false),
+
+    for (name, doc, counts) in [
+        ("covey_jobs", "Open jobs, and ended jobs that are still listed.", job_counts),
+        ("covey_tasks", "Open tasks, and ended tasks that are still listed.", task_counts),
     ] {
         text.head(name, doc, "gauge");
         for (phase, label) in PHASES {
-            let count = counts.get(&(is_job, phase)).copied().unwrap_or(0);
+            let count = counts.get(&phase).copied().unwrap_or(0);
             text.line(name, &[("state", label)], count.into());
         }
     }

@@ -75,11 +75,17 @@ struct LanInterface {
 #[derive(Clone, Debug)]
 pub(crate) struct WakeOnLan {
     requests: RequestQueue,
-    /// Time and outcome of the last attempt for each member.
-    attempts: Arc<Mutex<WakeAttempts>>,
+    /// Last attempt for each member.
+    attempts: Arc<Mutex<BTreeMap<NodeId, WakeAttempt>>>,
 }
 
-type WakeAttempts = BTreeMap<NodeId, (Instant, Result<(), WakeError>)>;
+/// Attempt to wake a member.
+#[derive(Clone, Copy, Debug)]
+struct WakeAttempt {
+    at: Instant,
+    /// `Ok` if the packets were sent, or are being sent.
+    outcome: Result<(), WakeError>,
+}
 
 impl WakeTarget {
     /// Finds a member; returns `None` for other nodes.
@@ -87,8 +93,9 @@ impl WakeTarget {
         let (_, _, state) = node.members().find(|(id, ..)| *id == member)?;
         let addresses = match node.shared().get(&SharedKey::LanAddresses(member)) {
             Some(SharedValue::LanAddresses(addresses)) => addresses.clone(),
-            Some(_) | None => Vec::new(),
+            _ => Vec::new(),
         };
+
         Some(Self { node: member, state, addresses })
     }
 
@@ -116,11 +123,14 @@ impl WakeOnLan {
         if target.addresses.is_empty() {
             return Err(WakeError::UnknownAddress);
         }
+
+        // The attempt is recorded first, so that concurrent requests send no further packets.
         self.record_attempt(target.node)?;
         let outcome = send(&target.addresses).await;
         if outcome.is_err() {
-            self.attempts.lock().insert(target.node, (Instant::now(), outcome));
+            self.attempts.lock().insert(target.node, WakeAttempt { at: Instant::now(), outcome });
         }
+
         outcome
     }
 
@@ -133,38 +143,37 @@ impl WakeOnLan {
         if servers.iter().any(|(member, _)| self.is_waking(*member)) {
             return true;
         }
-        let find_targets = move |node: &Node| {
-            let targets = servers.iter().filter_map(|(member, agent)| {
-                let target = WakeTarget::find(node, *member).filter(WakeTarget::is_asleep)?;
-                // An agent that was removed, stopped or started elsewhere needs no sleeping computer.
-                let agent = node.agent(agent)?;
-                (agent.should_run && agent.node.is_none()).then_some(target)
-            });
-            targets.collect::<Vec<_>>()
-        };
-        for target in self.requests.read(find_targets).await.unwrap_or_default() {
+
+        let targets = self.requests.read(move |node| sleeping_targets(node, &servers)).await;
+        for target in targets.unwrap_or_default() {
             // Another request may have sent the packets meanwhile.
             if matches!(self.wake(&target).await, Ok(()) | Err(WakeError::TooSoon)) {
                 return true;
             }
         }
+
         false
     }
 
     fn is_waking(&self, member: NodeId) -> bool {
         let last = self.attempts.lock().get(&member).copied();
-        last.is_some_and(|(at, outcome)| outcome.is_ok() && at.elapsed() < MIN_WAKE_INTERVAL)
+        last.is_some_and(|last| last.outcome.is_ok() && last.at.elapsed() < MIN_WAKE_INTERVAL)
     }
 
     /// Records an attempt, unless the last one is too recent.
     fn record_attempt(&self, member: NodeId) -> Result<(), WakeError> {
         let mut attempts = self.attempts.lock();
-        if let Some((at, outcome)) = attempts.get(&member).copied()
-            && at.elapsed() < MIN_WAKE_INTERVAL
+        if let Some(last) = attempts.get(&member)
+            && last.at.elapsed() < MIN_WAKE_INTERVAL
         {
-            return outcome.and(Err(WakeError::TooSoon));
+            return match last.outcome {
+                Ok(()) => Err(WakeError::TooSoon),
+                Err(error) => Err(error),
+            };
         }
-        attempts.insert(member, (Instant::now(), Ok(())));
+
+        attempts.insert(member, WakeAttempt { at: Instant::now(), outcome: Ok(()) });
+
         Ok(())
     }
 }
@@ -175,16 +184,39 @@ impl LanInterface {
     /// many machines.
     fn reaches(&self, ip: Ipv4Addr) -> bool {
         let difference = ip.to_bits() ^ self.address.ip.to_bits();
-        difference != 0 && difference & !self.host_mask() == 0
+        let is_in_network = difference & !self.host_mask() == 0;
+        difference != 0 && is_in_network
     }
 
     fn broadcast_address(&self) -> Ipv4Addr {
         Ipv4Addr::from_bits(self.address.ip.to_bits() | self.host_mask())
     }
 
+    /// Returns the bits of an address that follow the network's prefix.
     fn host_mask(&self) -> u32 {
         u32::MAX.checked_shr(self.prefix.into()).unwrap_or(0)
     }
+}
+
+/// Returns the members among `servers` that are asleep, and that their agent still needs.
+fn sleeping_targets(node: &Node, servers: &[(NodeId, Name)]) -> Vec<WakeTarget> {
+    let mut targets = Vec::new();
+    for (member, name) in servers {
+        let Some(target) = WakeTarget::find(node, *member) else { continue };
+        if !target.is_asleep() {
+            continue;
+        }
+
+        // An agent that was removed, stopped or started elsewhere needs no sleeping computer.
+        if let Some(agent) = node.agent(name)
+            && agent.should_run
+            && agent.node.is_none()
+        {
+            targets.push(target);
+        }
+    }
+
+    targets
 }
 
 /// Reports the LAN addresses of this machine to the node. If there are none, as shortly before a
@@ -194,7 +226,7 @@ pub(crate) async fn report_addresses(inputs: mpsc::Sender<Input>) {
     let addresses = addresses_to_publish(&interfaces);
     if !addresses.is_empty() {
         // A closed queue means that the node has stopped.
-        drop(inputs.send(Input::LanAddresses(addresses)).await);
+        let _ = inputs.send(Input::LanAddresses(addresses)).await;
     }
 }
 
@@ -203,13 +235,18 @@ pub(crate) async fn report_addresses(inputs: mpsc::Sender<Input>) {
 /// Bridges and containers have locally administered hardware addresses. So do virtual machines,
 /// which may have no others.
 fn addresses_to_publish(interfaces: &BTreeSet<LanInterface>) -> Vec<LanAddress> {
-    let is_locally_administered =
-        |LanAddress { mac: [first, ..], .. }: &LanAddress| first & 0b10 != 0;
-    let addresses = interfaces.iter().map(|interface| interface.address);
-    let (virtual_cards, cards): (Vec<_>, Vec<_>) = addresses.partition(is_locally_administered);
+    let (virtual_cards, cards): (Vec<_>, Vec<_>) =
+        interfaces.iter().map(|interface| interface.address).partition(is_locally_administered);
+
     let mut selection = if cards.is_empty() { virtual_cards } else { cards };
     selection.truncate(MAX_ADDRESSES);
     selection
+}
+
+/// Whether a hardware address was assigned by software, rather than by the maker of a card.
+fn is_locally_administered(address: &LanAddress) -> bool {
+    let [first_byte, ..] = address.mac;
+    first_byte & 0b10 != 0
 }
 
 /// Lists the interfaces of this machine with a hardware address and an IPv4 address.
@@ -221,27 +258,33 @@ fn interfaces() -> BTreeSet<LanInterface> {
             return BTreeSet::new();
         }
     };
-    let interfaces = networks.values().flat_map(|network| {
-        let mac = network.mac_address();
-        network.ip_networks().iter().filter_map(move |ip_network| match ip_network.addr {
-            IpAddr::V4(ip) if !mac.is_unspecified() && !ip.is_loopback() => {
-                let address = LanAddress { mac: mac.0, ip };
-                Some(LanInterface { address, prefix: ip_network.prefix })
-            }
-            IpAddr::V4(_) | IpAddr::V6(_) => None,
+
+    networks
+        .values()
+        .flat_map(|network| {
+            let mac = network.mac_address();
+            network.ip_networks().iter().filter_map(move |ip_network| match ip_network.addr {
+                IpAddr::V4(ip) if !mac.is_unspecified() && !ip.is_loopback() => {
+                    let address = LanAddress { mac: mac.0, ip };
+                    Some(LanInterface { address, prefix: ip_network.prefix })
+                }
+                IpAddr::V4(_) | IpAddr::V6(_) => None,
+            })
         })
-    });
-    interfaces.collect()
+        .collect()
 }
 
 /// Sends magic packets into every network that this machine shares with the addresses.
 async fn send(addresses: &[LanAddress]) -> Result<(), WakeError> {
     let interfaces = spawn_blocking(interfaces).await.unwrap_or_default();
+
     let mut outcome = Err(WakeError::OtherNetwork);
     for interface in interfaces {
         if !addresses.iter().any(|address| interface.reaches(address.ip)) {
             continue;
         }
+
+        // One successful interface is enough, so an error never replaces a success.
         match broadcast(&interface, addresses).await {
             Ok(()) => outcome = Ok(()),
             Err(error) => {
@@ -250,6 +293,7 @@ async fn send(addresses: &[LanAddress]) -> Result<(), WakeError> {
             }
         }
     }
+
     outcome
 }
 
@@ -257,17 +301,21 @@ async fn send(addresses: &[LanAddress]) -> Result<(), WakeError> {
 async fn broadcast(interface: &LanInterface, addresses: &[LanAddress]) -> io::Result<()> {
     let socket = UdpSocket::bind((interface.address.ip, 0)).await?;
     socket.set_broadcast(true)?;
+
     for address in addresses {
         let packet = magic_packet(address.mac);
         socket.send_to(&packet, (interface.broadcast_address(), DISCARD_PORT)).await?;
     }
+
     Ok(())
 }
 
 /// Returns the packet that wakes a network card: six bytes of `0xff`, and its address sixteen
 /// times.
 fn magic_packet(mac: [u8; 6]) -> Vec<u8> {
-    [[0xff; 6]].into_iter().chain([mac; 16]).flatten().collect()
+    let mut packet = vec![0xff; 6];
+    packet.extend(mac.repeat(16));
+    packet
 }
 
 #[cfg(test)]

@@ -1,11 +1,12 @@
 //! Task that applies settings to the node.
+//!
+//! The task wakes when the Raft log or a local command changes a setting. It hands the new values
+//! to each component, and records the changes made on this node as events. It also proposes the
+//! pending changes, which were queued while no majority was reachable.
 
 use std::{future::pending, sync::Arc, time::Duration};
 
-use covey_cluster_logic::{
-    cluster_state::{ClusterState, StatePart},
-    settings::Values,
-};
+use covey_cluster_logic::{cluster_state::StatePart, settings::Values};
 use covey_node_logic::{Command, Input};
 use covey_os::clock;
 use covey_raft::{ConsensusHandle, ProposeError, RaftGroup, RaftStoreFault, VoterThresholds};
@@ -88,26 +89,35 @@ impl SettingsFollower {
         let mut group_changes = self.targets.consensus.subscribe();
         let mut changes: Option<watch::Receiver<u64>> = None;
         let mut group: Option<Arc<RaftGroup>> = None;
+
         if !self.apply().await {
             return;
         }
+
         loop {
+            // If the Raft group was replaced, the versions seen in the old group no longer apply.
             let current_group = self.targets.consensus.group();
             if current_group.as_ref().map(Arc::as_ptr) != group.as_ref().map(Arc::as_ptr) {
                 group = current_group;
                 changes = group.as_ref().map(|group| group.follow(StatePart::Settings));
-                (self.version, self.last_reset) = (None, None);
+                self.version = None;
+                self.last_reset = None;
             }
+
+            // A version is published only once all components have its values.
             let has_new_version = group.as_ref().is_some_and(|group| self.read_settings(group));
-            if self.values.has_changed().unwrap_or(false) && !self.apply().await {
+            let has_new_values = self.values.has_changed().unwrap_or(false);
+            if has_new_values && !self.apply().await {
                 return;
             }
             if has_new_version {
                 self.settings.mark_current();
             }
+
             self.record_changes().await;
             self.record_quarantine().await;
             let has_pending = self.propose(group.as_deref()).await;
+
             let Self { settings, targets, raft_fault, .. } = &mut self;
             let node_stop = targets.inputs.closed();
             let retry = async {
@@ -137,6 +147,7 @@ impl SettingsFollower {
             let (settings, _) = group.read_local(|state| state.settings().clone());
             self.settings.adopt(group.cluster(), settings);
         }
+
         self.reset_rates(group);
         is_new
     }
@@ -145,26 +156,31 @@ impl SettingsFollower {
     fn reset_rates(&mut self, group: &RaftGroup) {
         let (latest, _) = group.read_local(|state| state.quotas().last_reset());
         let applied = *self.last_reset.get_or_insert(latest);
-        if applied < latest {
-            let read_resets =
-                |state: &ClusterState| state.quotas().resets_after(applied).cloned().collect();
-            let (resets, _): (Vec<_>, _) = group.read_local(read_resets);
-            self.targets.guard.reset_rates(&resets, latest);
-            self.last_reset = Some(latest);
+        if applied >= latest {
+            return;
         }
+
+        let (resets, _) = group
+            .read_local(|state| state.quotas().resets_after(applied).cloned().collect::<Vec<_>>());
+        self.targets.guard.reset_rates(&resets, latest);
+        self.last_reset = Some(latest);
     }
 
     /// Applies the values to all components; returns `false` once the node has stopped.
     async fn apply(&mut self) -> bool {
         let values = Arc::clone(&self.values.borrow_and_update());
-        let level = self.settings.sets_log_level().then_some(values.log_level);
+
+        let level = if self.settings.sets_log_level() { Some(values.log_level) } else { None };
         logging::set_level(level);
+
         let lines = usize::try_from(values.log_lines).unwrap_or(usize::MAX);
         self.targets.host.logs().set_capacity(lines);
-        let probation = values.voter_probation;
-        let absence = values.voter_absence;
+
         self.targets.guard.set_rules(Rules::from(&*values));
-        self.targets.consensus.set_thresholds(VoterThresholds { probation, absence });
+        self.targets.consensus.set_thresholds(VoterThresholds {
+            probation: values.voter_probation,
+            absence: values.voter_absence,
+        });
         self.targets.content.set_quota(values.content_mib).await;
 
         let request = DriverRequest::Settings(Box::new(Values::clone(&values)));
@@ -178,6 +194,7 @@ impl SettingsFollower {
         if count > 0 && self.record_events(events).await {
             self.settings.discard_recorded(count);
         }
+
         warn_if_unsaved(self.settings.save().await);
     }
 
@@ -186,6 +203,7 @@ impl SettingsFollower {
         if !self.raft_fault.has_changed().unwrap_or(false) {
             return;
         }
+
         let fault = self.raft_fault.borrow_and_update().clone();
         if let Some(RaftStoreFault::Refilling { quarantine_path }) = fault {
             let path = quarantine_path.display().to_string();
@@ -193,6 +211,7 @@ impl SettingsFollower {
         }
     }
 
+    /// Hands events to the node; returns `true` if the node has recorded them.
     async fn record_events(&self, events: Vec<EventKind>) -> bool {
         let command = Command::NoteSettings { events };
         let request = |reply| DriverRequest::Command { actor: self.targets.own_id, command, reply };
@@ -208,14 +227,17 @@ impl SettingsFollower {
                 } else {
                     "too few computers were reachable in time"
                 };
+                tracing::info!(id = %change.id, reason, "pending change of settings has expired");
                 warn_if_unsaved(self.settings.drop_pending(&change.id, reason).await);
                 continue;
             }
+
             let Some(group) = group else { return true };
             if !self.propose_change(group, change).await {
                 return true;
             }
         }
+
         false
     }
 
@@ -224,8 +246,10 @@ impl SettingsFollower {
         let key = change.proposal_key();
         let PendingChange { id, command, is_forwarded, .. } = change;
         let result = group.propose(command, key, Self::PROPOSAL_TIMEOUT).await;
+
         match result {
             Ok(_) => warn_if_unsaved(self.settings.confirm_pending(&id).await),
+            // A retry would be rejected in the same way.
             Err(
                 error @ (ProposeError::Refused(_)
                 | ProposeError::Forbidden
@@ -233,6 +257,7 @@ impl SettingsFollower {
             ) => {
                 warn_if_unsaved(self.settings.drop_pending(&id, &error.to_string()).await);
             }
+            // The change may have been committed. Its idempotency key makes a retry safe.
             Err(ProposeError::Unknown) => {
                 if !is_forwarded {
                     warn_if_unsaved(self.settings.mark_forwarded(&id).await);
@@ -245,6 +270,7 @@ impl SettingsFollower {
                 | ProposeError::Stopped { .. },
             ) => return false,
         }
+
         true
     }
 }
@@ -256,6 +282,8 @@ async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
     {
         return;
     }
+
+    // A closed channel would be ready at once, and make the caller's loop spin.
     *index = None;
     pending::<()>().await;
 }

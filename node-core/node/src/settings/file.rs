@@ -1,4 +1,7 @@
 //! Persistent settings state of a node, stored in the data folder.
+//!
+//! With this file, a node starts with the last known settings of the cluster, even if no majority
+//! is reachable. The file also keeps the changes that still wait for a majority.
 
 use std::{fs, io, path::PathBuf};
 
@@ -40,6 +43,7 @@ impl SettingsFile {
             }
             Err(error) => return Err(error),
         };
+
         let stored = match wire::decode(&bytes) {
             Ok(stored) => stored,
             Err(error) => {
@@ -49,6 +53,7 @@ impl SettingsFile {
                 StoredSettings::default()
             }
         };
+
         Ok((Self(path), stored))
     }
 
@@ -60,8 +65,9 @@ impl SettingsFile {
     pub(super) async fn save(&self, stored: &StoredSettings) -> io::Result<()> {
         let path = self.0.clone();
         let bytes = wire::encode(stored);
-        let result =
-            tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes)).await;
-        result.map_err(io::Error::other)?
+
+        tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes))
+            .await
+            .map_err(io::Error::other)?
     }
 }

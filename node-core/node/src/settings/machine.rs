@@ -1,4 +1,9 @@
 //! Settings state of a node.
+//!
+//! The value of a setting is resolved from layers: the default, the configuration of this node, the
+//! replicated settings of the cluster, and runtime overrides that last until the node stops.
+//! Commands read and change this state. The task in `apply` feeds it with the replicated settings,
+//! and passes the resolved values on to the components.
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
@@ -37,6 +42,7 @@ struct NodeSettingsInner {
     /// Serializes writes, so an older state never overwrites a newer one on disk.
     saving: tokio::sync::Mutex<()>,
     state: Mutex<NodeSettingsState>,
+    /// Current result of resolving all layers.
     values: watch::Sender<Arc<Values>>,
     /// Applied version of the replicated settings.
     version: watch::Sender<u64>,
@@ -47,6 +53,7 @@ struct NodeSettingsInner {
 #[derive(Debug)]
 struct NodeSettingsState {
     stored: StoredSettings,
+    /// Overrides that last until this node stops.
     runtime: BTreeMap<Name, StoredSetting>,
     /// Changes on this node that are not yet recorded as events.
     unrecorded: Vec<EventKind>,
@@ -84,6 +91,7 @@ impl NodeSettings {
         let unrecorded = own_change_events(&stored.replicated, stored.published, me);
         let state =
             NodeSettingsState { stored, runtime: BTreeMap::new(), unrecorded, dirty: false };
+
         let settings = Self(Arc::new(NodeSettingsInner {
             me,
             configured,
@@ -94,6 +102,7 @@ impl NodeSettings {
             version,
             changed: Notify::new(),
         }));
+
         settings.resolve();
         settings
     }
@@ -130,8 +139,12 @@ impl NodeSettings {
     #[must_use]
     pub fn versions(&self, after: u64) -> Vec<SettingsVersionView> {
         self.with_sources(|sources, _| {
-            let versions = sources.cluster.versions().filter(|entry| entry.origin.version > after);
-            versions.map(SettingsVersionView::from).collect()
+            sources
+                .cluster
+                .versions()
+                .filter(|entry| entry.origin.version > after)
+                .map(SettingsVersionView::from)
+                .collect()
         })
     }
 
@@ -146,10 +159,8 @@ impl NodeSettings {
 
     /// Returns `true` if any layer sets the log level.
     pub(super) fn sets_log_level(&self) -> bool {
-        let level = setting("log.level");
-        self.with_sources(|sources, _| {
-            level.is_some_and(|level| sources.resolve(level).layer != SettingLayer::Default)
-        })
+        let Some(level) = setting("log.level") else { return false };
+        self.with_sources(|sources, _| sources.resolve(level).layer != SettingLayer::Default)
     }
 
     /// Sets or unsets settings of the running node, all or none, until it stops.
@@ -161,34 +172,34 @@ impl NodeSettings {
         &self,
         changes: Vec<(Name, Option<String>)>,
     ) -> Result<(), SettingsError> {
-        let valid_changes: Result<Vec<_>, SettingsError> =
-            changes.into_iter().map(|(key, value)| validate_local_change(key, value)).collect();
+        let valid_changes = changes
+            .into_iter()
+            .map(|(key, value)| validate_local_change(key, value))
+            .collect::<Result<Vec<_>, _>>()?;
+
         let me = self.0.me;
         let mut state = self.0.state.lock();
-        for (key, value) in valid_changes? {
+        for (key, new) in valid_changes {
             let origin = ChangeOrigin { version: 0, by: me, at: clock::wall() };
-            let new_setting = value.clone().map(|value| StoredSetting { value, origin });
-            let old = match new_setting {
-                Some(new_setting) => state.runtime.insert(key.clone(), new_setting),
+            let replaced = match new.clone() {
+                Some(value) => state.runtime.insert(key.clone(), StoredSetting { value, origin }),
                 None => state.runtime.remove(&key),
             };
-            let layer = SettingLayer::Runtime;
-            let node = Some(me);
-            let version = None;
-            let old = old.map(|old| old.value);
-            let new = value;
+
+            let old = replaced.map(|setting| setting.value);
             if old != new {
                 state.unrecorded.push(EventKind::SettingChanged {
                     key,
-                    layer,
-                    node,
+                    layer: SettingLayer::Runtime,
+                    node: Some(me),
                     old,
                     new,
-                    version,
+                    version: None,
                 });
             }
         }
         drop(state);
+
         self.resolve();
         self.0.changed.notify_one();
         Ok(())
@@ -207,20 +218,25 @@ impl NodeSettings {
     ) -> Result<PendingView, LocalSettingsError> {
         let change = PendingChange::new(command, key, clock::wall())?;
         let id = change.id.clone();
+
         let result =
             self.change_and_save(|state| pending::enqueue(&mut state.stored.pending, change)).await;
         let view = match result {
             Ok(view) => view?,
             Err(error) => {
+                // The caller is told that nothing changed, so the change must not stay queued.
                 self.0.state.lock().stored.pending.retain(|entry| entry.id != id);
                 return Err(error.into());
             }
         };
+
+        // A repeated request yields the earlier change, which has its event already.
         if view.id == id {
             let change = view.change.clone();
             self.0.state.lock().unrecorded.push(EventKind::SettingsQueued { change });
         }
         self.0.changed.notify_one();
+
         Ok(view)
     }
 
@@ -274,19 +290,25 @@ impl NodeSettings {
     pub(super) fn adopt(&self, cluster: covey_types::ClusterId, settings: Settings) {
         let mut state = self.0.state.lock();
         let NodeSettingsState { stored, unrecorded, dirty, .. } = &mut *state;
+
         let is_other_cluster = stored.cluster != Some(cluster);
         if is_other_cluster {
             let mut pending = std::mem::take(&mut stored.pending);
+            // Changes that were meant for the former cluster must not reach the new one.
             if stored.cluster.is_some() {
-                unrecorded.extend(pending.drain(..).map(|entry| EventKind::SettingsDropped {
-                    change: pending::describe(&entry.command),
-                    reason: "this computer is in another cluster".to_owned(),
-                }));
+                for entry in pending.drain(..) {
+                    unrecorded.push(EventKind::SettingsDropped {
+                        change: pending::describe(&entry.command),
+                        reason: "this computer is in another cluster".to_owned(),
+                    });
+                }
             }
+
             *stored =
                 StoredSettings { cluster: Some(cluster), pending, ..StoredSettings::default() };
             *dirty = true;
         }
+
         if settings.version() > stored.replicated.version() {
             unrecorded.extend(own_change_events(&settings, stored.replicated.version(), self.0.me));
             stored.replicated = settings;
@@ -294,6 +316,8 @@ impl NodeSettings {
         } else if !is_other_cluster {
             return;
         }
+
+        // `resolve` takes the lock again.
         drop(state);
         self.resolve();
     }
@@ -313,6 +337,9 @@ impl NodeSettings {
     pub(super) fn discard_recorded(&self, count: usize) {
         let mut state = self.0.state.lock();
         state.unrecorded.drain(..count);
+
+        // A restart derives the missing events from `published`, so it advances only once every
+        // event is recorded (T7).
         if state.unrecorded.is_empty() {
             state.stored.published = state.stored.replicated.version();
             state.dirty = true;
@@ -326,7 +353,12 @@ impl NodeSettings {
 
     /// Saves the state if it has changed.
     pub(super) async fn save(&self) -> io::Result<()> {
-        if self.0.state.lock().dirty { self.change_and_save(|_| ()).await } else { Ok(()) }
+        let is_dirty = self.0.state.lock().dirty;
+        if !is_dirty {
+            return Ok(());
+        }
+
+        self.change_and_save(|_| ()).await
     }
 
     /// Changes the persistent state, and returns once it is on disk.
@@ -338,17 +370,21 @@ impl NodeSettings {
         T: Send,
     {
         let _saving = self.0.saving.lock().await;
+
         let (result, stored) = {
             let mut state = self.0.state.lock();
             let result = change(&mut state);
             state.dirty = false;
             (result, state.stored.clone())
         };
-        let save_result = self.0.file.save(&stored).await;
-        if save_result.is_err() {
+
+        if let Err(error) = self.0.file.save(&stored).await {
+            // The change stays in memory, and the next call of `save` tries again.
             self.0.state.lock().dirty = true;
+            return Err(error);
         }
-        save_result.map(|()| result)
+
+        Ok(result)
     }
 
     /// Resolves the layers of settings, and publishes the values if they have changed.
@@ -363,6 +399,7 @@ impl NodeSettings {
         });
     }
 
+    /// Calls `read` with the layers of settings and the pending changes, while the state is locked.
     fn with_sources<T>(&self, read: impl FnOnce(SettingSources<'_>, &[PendingChange]) -> T) -> T {
         let state = self.0.state.lock();
         let sources = SettingSources {
@@ -377,20 +414,26 @@ impl NodeSettings {
 
 /// Returns the events for the changes made on the node `me` after `version`.
 fn own_change_events(replicated: &Settings, version: u64, me: NodeId) -> Vec<EventKind> {
-    let new_versions = replicated.versions().filter(|entry| entry.origin.version > version);
-    let own_versions = new_versions.filter(|entry| entry.origin.by == me);
-    own_versions
-        .flat_map(|entry| entry.edits.iter().map(|edit| edit_event(edit, entry.origin.version)))
-        .collect()
+    let mut events = Vec::new();
+    for entry in replicated.versions() {
+        if entry.origin.version > version && entry.origin.by == me {
+            events.extend(entry.edits.iter().map(|edit| edit_event(edit, entry.origin.version)));
+        }
+    }
+
+    events
 }
 
+/// Returns the event for an edit, with credentials removed from the values.
 fn edit_event(edit: &SettingEdit, version: u64) -> EventKind {
     let SettingEdit { target, key, old, new } = edit.clone();
-    let [old, new] = [old, new].map(|value| value.map(|value| public_value(&key, value)));
+    let old = old.map(|value| public_value(&key, value));
+    let new = new.map(|value| public_value(&key, value));
     let (layer, node) = match target {
         SettingTarget::Cluster => (SettingLayer::Cluster, None),
         SettingTarget::Node(node) => (SettingLayer::Node, Some(node)),
     };
+
     EventKind::SettingChanged { key, layer, node, old, new, version: Some(version) }
 }
 
@@ -403,6 +446,7 @@ fn validate_local_change(
     if setting.scope == SettingScope::Cluster {
         return Err(SettingsError::ClusterOnly { key });
     }
+
     let Some(value) = value else { return Ok((key, None)) };
     match setting.kind.parse(&value) {
         Ok(value) => Ok((key, Some(value.to_string()))),

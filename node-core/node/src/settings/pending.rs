@@ -1,4 +1,7 @@
-//! Changes that wait for a majority.
+//! Changes of settings that wait for a majority.
+//!
+//! The settings of the cluster change through Raft. While no majority is reachable, a change can be
+//! queued on this node instead. The task in `apply` proposes it until it is decided or expires.
 
 use std::time::Duration;
 
@@ -12,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{LocalSettingsError, PendingView};
 
-/// Pending change.
+/// Change of settings that waits for a majority.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PendingChange {
     pub id: String,
@@ -43,6 +46,7 @@ impl PendingChange {
         let id = covey_types::ids::hex(&entropy::bytes::<8>()?);
         let age = Self::MAX_AGE.saturating_millis();
         let expires = Wall(now.0.saturating_add(age));
+
         Ok(Self { id, command, requested: now, expires, is_forwarded: false, key })
     }
 
@@ -70,10 +74,12 @@ pub(super) fn enqueue(
         }
         return Ok(entry.into());
     }
+
     let capacity = PendingChange::CAPACITY;
     if queue.len() >= capacity {
         return Err(SettingsError::Full { capacity }.into());
     }
+
     let view = PendingView::from(&change);
     queue.push(change);
     Ok(view)
@@ -96,6 +102,7 @@ fn describe_change(SettingChange { key, target, value }: &SettingChange) -> Stri
         SettingTarget::Cluster => String::new(),
         SettingTarget::Node(node) => format!(" for {}", node.short()),
     };
+
     match value {
         Some(value) => format!("{key}={}{target_suffix}", public_value(key, value.clone())),
         None => format!("{key} unset{target_suffix}"),

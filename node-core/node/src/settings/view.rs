@@ -19,11 +19,12 @@ pub struct SettingsView {
     pub pending: Vec<PendingView>,
 }
 
-/// Pending change.
+/// Change of settings that waits for a majority.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[ts(rename = "PendingChange")]
 pub struct PendingView {
     pub id: String,
+    /// Description in the syntax of the command line, without credentials.
     pub change: String,
     /// Time of the request.
     pub requested: Wall,

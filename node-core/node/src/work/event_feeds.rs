@@ -1,4 +1,8 @@
 //! Delivery of new events to agents of this node.
+//!
+//! An agent that subscribes to events gets a feed: a task that follows the event log in the
+//! database, and sends each selected event to the agent's mailbox. Every notification carries its
+//! position in the log, from which a later feed can continue.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -64,6 +68,7 @@ impl FeedProgress {
                 fields.insert("gaps".to_owned(), json!(self.gaps));
             }
         }
+
         event.to_string().into()
     }
 }
@@ -84,13 +89,14 @@ impl EventFeeds {
         Self { feeds: Arc::default(), supervisor }
     }
 
-    /// Delivers each event after `position` until the instance ends; replaces an earlier feed of the
-    /// agent.
+    /// Delivers each event after `position` until the instance ends; replaces an earlier feed of
+    /// the agent.
     pub(crate) fn start(&self, feed: EventFeed, position: FollowPosition) {
         let name = feed.agent.name.clone();
         let progress = Arc::new(Mutex::new(FeedProgress { position, ..FeedProgress::default() }));
         let run = move || feed.clone().run(Arc::clone(&progress));
         let task = Task::spawn(self.supervisor.supervise("event feed", run));
+
         let mut feeds = self.feeds.lock();
         feeds.retain(|_, feed| !feed.is_finished());
         feeds.insert(name, task);
@@ -123,15 +129,20 @@ impl EventFeed {
     /// Delivers events until the store closes.
     async fn follow(&self, progress: &Mutex<FeedProgress>) -> Result<(), FeedError> {
         let mut commits = self.store.subscribe_events();
+
+        // After a panic, the previous run may have left a page half delivered.
         self.deliver_pending(progress).await?;
+
         loop {
             // Marked before the read, so that the wait misses no event.
             commits.mark_unchanged();
             let position = progress.lock().position.clone();
             let page = self.store.follow_events(&position, Self::BATCH_SIZE).await?;
             let has_more = page.more;
+
             progress.lock().begin(page);
             self.deliver_pending(progress).await?;
+
             if !has_more && commits.changed().await.is_err() {
                 return Ok(());
             }
@@ -143,13 +154,16 @@ impl EventFeed {
         loop {
             let next = progress.lock().pending.front().cloned();
             let Some(event) = next else { return Ok(()) };
+
             progress.lock().delivered.advance(&event);
-            let event = serde_json::to_value(&*event).unwrap_or_default();
-            if is_selected(&self.kinds, &event) {
-                let notification = progress.lock().notification(event);
+            let json = serde_json::to_value(&*event).unwrap_or_default();
+            if is_selected(&self.kinds, &json) {
+                let notification = progress.lock().notification(json);
                 self.deliver(notification).await?;
                 progress.lock().gaps.clear();
             }
+
+            // The event leaves the queue only now, so that a panic cannot lose it.
             progress.lock().pending.pop_front();
         }
     }
@@ -158,9 +172,12 @@ impl EventFeed {
     async fn deliver(&self, event: Bytes) -> Result<(), LocalCallError> {
         let AgentIdentity { name, epoch, .. } = &self.agent;
         loop {
-            let call =
-                LocalCall::new(Self::METHOD, event.clone(), Instant::now() + Self::RETRY_INTERVAL);
-            let call = LocalCall { expects_response: false, ..call };
+            let deadline = Instant::now() + Self::RETRY_INTERVAL;
+            let call = LocalCall {
+                expects_response: false,
+                ..LocalCall::new(Self::METHOD, event.clone(), deadline)
+            };
+
             match self.host.call(name, *epoch, call).await {
                 Err(LocalCallError::Busy | LocalCallError::TimedOut) => {
                     sleep(Self::RETRY_INTERVAL).await;
@@ -181,18 +198,29 @@ impl EventFeed {
 /// Returns `true` if an event, as JSON, matches one of `kinds`. Each of these is the name of a
 /// built-in kind or, if it contains a dot, a prefix of an application's event type.
 fn is_selected(kinds: &[String], event: &Value) -> bool {
-    let text = |pointer| event.pointer(pointer).and_then(Value::as_str);
-    let kind = text("/payload/kind");
-    let application_type = text("/payload/type");
-    let has_type_prefix = |prefix: &str| {
-        let rest = application_type.and_then(|name| name.strip_prefix(prefix));
-        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-    };
-    let matches_event = |selector: &String| {
-        let prefix = selector.strip_suffix('.').unwrap_or(selector);
-        kind == Some(selector.as_str()) || selector.contains('.') && has_type_prefix(prefix)
-    };
-    kinds.is_empty() || kinds.iter().any(matches_event)
+    if kinds.is_empty() {
+        return true;
+    }
+
+    let kind = event.pointer("/payload/kind").and_then(Value::as_str);
+    let application_type = event.pointer("/payload/type").and_then(Value::as_str);
+
+    kinds.iter().any(|selector| {
+        kind == Some(selector.as_str())
+            || application_type.is_some_and(|name| selects_type(selector, name))
+    })
+}
+
+/// Whether `selector` is a prefix of an application's event type. Only whole segments match:
+/// `shop.order` selects `shop.order.paid`, but not `shop.orders`.
+fn selects_type(selector: &str, application_type: &str) -> bool {
+    if !selector.contains('.') {
+        return false;
+    }
+
+    let prefix = selector.strip_suffix('.').unwrap_or(selector);
+    let Some(rest) = application_type.strip_prefix(prefix) else { return false };
+    rest.is_empty() || rest.starts_with('.')
 }
 
 #[cfg(test)]

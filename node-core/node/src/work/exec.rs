@@ -23,8 +23,8 @@ pub(crate) use self::sessions::ExecSessions;
 pub use self::sessions::InputOutcome;
 use crate::base::{Base, tunnel::TunnelRequest};
 
-/// Interval at which the node of the agent repeats its check of the rights, and at which it sends an
-/// empty message if there is no output. A failure of that message reveals a closed tunnel.
+/// Interval at which the node of the agent repeats its check of the rights, and at which it sends
+/// an empty message if there is no output. A failure of that message reveals a closed tunnel.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Request to run a command in an agent.
@@ -51,9 +51,11 @@ pub(crate) fn start(base: &Base) -> ExecSessions {
         node: base.id,
     };
     let sessions = ExecSessions::new(base, service.clone());
+
     base.tunnels.register(move |from, request: ExecRequest, tunnel| {
         service.clone().serve(from, request, tunnel)
     });
+
     sessions
 }
 

@@ -1,7 +1,8 @@
-//! Images of projects: their pins, their presence on a standby, newer ones, and their removal.
+//! Container images of projects: pinning, fetching, updating and removing them.
 //!
-//! The node that runs a project talks to its engine and to registries. The node of its owner writes
-//! the specification, and asks the former by an [`ImageQuery`].
+//! A pin records which exact image a tag stood for, so that every node runs the same image. Only
+//! the node that runs a project talks to the container engine and to registries. The node of the
+//! project's owner writes the specification, and asks the running node by an [`ImageQuery`].
 
 mod copies;
 mod query;
@@ -15,7 +16,7 @@ pub(crate) use self::copies::ImageCopyRequest;
 pub(crate) use self::query::{ImageAction, ImageQuery, ask_host};
 use crate::{base::Base, rpc::NodeRpc};
 
-/// Interval at which each task looks for work. A look reads only the state of the node.
+/// Interval at which each task checks for work. The check reads only the state of the node.
 const ROUND_INTERVAL: Duration = Duration::from_secs(5);
 /// Time until a failed request to a registry is repeated. Registries limit anonymous users to some
 /// dozens of requests an hour.
@@ -24,8 +25,10 @@ const RETRY_INTERVAL: Duration = Duration::from_hours(1);
 /// Starts the work on images, and answers the requests of members.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let images = copies::NodeImages::new(base);
-    let (for_queries, for_tunnels) = (images.clone(), images.clone());
+
+    let for_queries = images.clone();
     rpc.register(move |from, query| query::answer(for_queries.clone(), from, query));
+    let for_tunnels = images.clone();
     base.tunnels
         .register(move |from, request, tunnel| for_tunnels.clone().send(from, request, tunnel));
 

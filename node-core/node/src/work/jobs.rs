@@ -1,8 +1,9 @@
 //! Jobs: programs that run once on one node, and their output, which every node can read.
 //!
-//! A job is a task whose queue names the constraints on its node (`covey_cluster_logic::tasks`). The
-//! steward of the queue assigns the job, and the assigned node takes it from the cluster state:
-//! [`JobRunner`] starts, ends and reports jobs. [`Jobs`] reads their output on any node.
+//! A job is a task whose queue names the constraints on its node (`covey_cluster_logic::tasks`).
+//! Each queue has a steward, the member that is chosen to assign its jobs. The assigned node takes
+//! the job from the cluster state: [`JobRunner`] starts, ends and reports jobs. [`Jobs`] reads
+//! their output on any node.
 //!
 //! # Invariants
 //!
@@ -49,11 +50,13 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
     let jobs = Jobs::new(base, content);
     let (execution, interrupted) =
         JobExecution::open(folder, jobs.clone(), base.host.clone(), base.requests.clone(), cpus)?;
+
     let server = jobs.clone();
     base.tunnels.register(move |_, request, tunnel| server.clone().serve(request, tunnel));
     base.supervise_with("job inputs", jobs.clone(), |base, jobs| {
         keep_inputs(jobs, base.consensus, base.inputs)
     });
+
     let stewardship = base.stewardship(StatePart::Tasks);
     let runner = JobRunner::new(
         Name::from_node_id(base.id),
@@ -65,5 +68,6 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
     // The runner is never restarted, because a new one would not know which programs have begun
     // (J3).
     base.supervisor.spawn(base.supervisor.critical("job runner", runner.run()));
+
     Ok(jobs)
 }

@@ -1,5 +1,7 @@
-//! Last export of each agent by this node. It is remembered here, because the backup disk is often
-//! unplugged or asleep.
+//! Last export of each agent by this node.
+//!
+//! An export copies a snapshot of an agent's data to a backup disk. That disk is often unplugged or
+//! asleep, so the node remembers its exports in a file, from which it answers other members.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,7 +30,7 @@ pub(crate) struct LastExport {
     pub(crate) set: DataSetId,
     /// Time of the exported snapshot.
     pub(crate) taken: Wall,
-    /// Volumes and mounts in it, as paths in the data folder.
+    /// Volumes and mounts in the export, as paths in the data folder.
     pub(crate) paths: BTreeSet<String>,
 }
 
@@ -61,8 +63,10 @@ pub(crate) fn remember(file: &Path, agent: Name, export: LastExport) -> io::Resu
     volume::replace(file, &serde_json::to_vec(&exports)?)
 }
 
+/// Reads the exports by agent. A missing or damaged file counts as empty.
 fn read(file: &Path) -> BTreeMap<Name, LastExport> {
-    serde_json::from_slice(&fs::read(file).unwrap_or_default()).unwrap_or_default()
+    let bytes = fs::read(file).unwrap_or_default();
+    serde_json::from_slice(&bytes).unwrap_or_default()
 }
 
 #[cfg(test)]

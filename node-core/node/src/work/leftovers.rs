@@ -1,4 +1,8 @@
 //! Leftovers of this node: served to other members, and deleted beyond their limits.
+//!
+//! A leftover is a set of files that an agent or a job wrote, and that no snapshot or result has.
+//! The host sets such files aside instead of deleting them. The queries of this module let an
+//! operator on any node list, fetch and delete them.
 
 use std::{
     cmp::Reverse,
@@ -57,7 +61,7 @@ pub struct LeftoverView {
 /// Query for the leftovers that match all stated fields.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LeftoversQuery {
-    /// Agent, which stands for its replicas too.
+    /// Name of an agent, which also selects its replicas.
     pub(crate) agent: Option<Name>,
     pub(crate) job: Option<u64>,
     pub(crate) id: Option<String>,
@@ -110,20 +114,25 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
         let host = host.clone();
         spawn_blocking(move || list(&host, &query)).map(Result::ok)
     });
+
     let host = base.host.clone();
     rpc.register(move |_, StoreLeftoverQuery(id)| apply(host.clone(), id, Host::store_leftover));
+
     let host = base.host.clone();
     rpc.register(move |_, RemoveLeftoverQuery(id)| apply(host.clone(), id, Host::remove_leftover));
+
     let host = base.host.clone();
     rpc.register(move |_, StashQuery(name)| {
         let host = host.clone();
-        let stash = move || host.stash_excluded(&name).map_err(|error| error.to_string());
-        spawn_blocking(stash).map(Result::ok)
+        spawn_blocking(move || host.stash_excluded(&name).map_err(|error| error.to_string()))
+            .map(Result::ok)
     });
 
     base.supervise("leftover limits", trim);
 }
 
+/// Deletes the leftovers beyond the limits until the node stops. Records evictions and failed
+/// copies as events.
 async fn trim(base: Base) {
     let mut ticks = Ticks::new(TRIM_INTERVAL, &base.inputs);
     while ticks.next().await {
@@ -131,8 +140,10 @@ async fn trim(base: Base) {
         let evicted =
             covey_os::task::propagate_panic(spawn_blocking(move || leftovers.trim()).await);
 
-        let failures = base.host.leftovers().take_failures().into_iter();
-        let mut events: Vec<_> = failures.map(|(name, cause)| copy_failure(name, &cause)).collect();
+        let mut events = Vec::new();
+        for (name, cause) in base.host.leftovers().take_failures() {
+            events.push(copy_failure(name, &cause));
+        }
         if let Some(count @ 1..) = evicted {
             events.push(EventKind::LeftoversEvicted { count: count as u64 });
         }
@@ -148,6 +159,7 @@ async fn trim(base: Base) {
     }
 }
 
+/// Returns the event for files that could not be copied out of the containers of an agent.
 fn copy_failure(name: Name, cause: &str) -> EventKind {
     let reason = format!(
         "its leftover files are only in its stopped containers; get them with `docker cp` ({cause})"
@@ -155,6 +167,7 @@ fn copy_failure(name: Name, cause: &str) -> EventKind {
     EventKind::DataOperationFailed { name, reason: Excerpt::new(&reason) }
 }
 
+/// Lists the leftovers that match a query, the newest first.
 fn list(host: &Host, query: &LeftoversQuery) -> Vec<LeftoverView> {
     let leftovers = host.list_leftovers(|origin| match origin {
         LeftoverOrigin::Agent(name) => {
@@ -166,7 +179,8 @@ fn list(host: &Host, query: &LeftoversQuery) -> Vec<LeftoverView> {
     let mut views: Vec<_> =
         leftovers.into_iter().map(|leftover| view(host.node(), leftover)).collect();
     views.retain(|view| query.id.as_ref().is_none_or(|id| *id == view.id));
-    // The jobs of a map must not hide the agents.
+
+    // Agents come first, so that the many jobs of a map cannot push them off the list.
     views.sort_by_key(|view| (view.job.is_some(), Reverse(view.at)));
     views.truncate(MAX_LISTED);
     views
@@ -174,8 +188,12 @@ fn list(host: &Host, query: &LeftoversQuery) -> Vec<LeftoverView> {
 
 /// Returns `true` if `name` is `agent`, or one of its replicas.
 fn is_instance(name: &Name, agent: &Name) -> bool {
-    let number = name.as_str().strip_prefix(agent.as_str()).and_then(|rest| rest.strip_prefix('.'));
-    name == agent || number.is_some_and(|number| number.parse::<u16>().is_ok())
+    if name == agent {
+        return true;
+    }
+
+    let Some(suffix) = name.as_str().strip_prefix(agent.as_str()) else { return false };
+    suffix.strip_prefix('.').is_some_and(|number| number.parse::<u16>().is_ok())
 }
 
 /// Runs an operation on the leftover `id`, on a thread that may block.
@@ -184,15 +202,19 @@ async fn apply<T: Send + 'static>(
     id: String,
     operation: fn(&Host, &Leftover) -> io::Result<T>,
 ) -> Option<Result<T, String>> {
-    let work = move || {
+    let task = spawn_blocking(move || {
         let leftovers = host.list_leftovers(|_| true);
-        let leftover = leftovers.iter().find(|leftover| id_of(host.node(), leftover) == id);
-        operation(&host, leftover.ok_or("the files are gone")?).map_err(|error| error.to_string())
-    };
-    spawn_blocking(work).await.ok()
+        match leftovers.iter().find(|leftover| id_of(host.node(), leftover) == id) {
+            Some(leftover) => operation(&host, leftover).map_err(|error| error.to_string()),
+            None => Err("the files are gone".to_owned()),
+        }
+    });
+
+    task.await.ok()
 }
 
-/// Returns an id of 48 bits, so that thousands of leftovers have different ones.
+/// Derives the id of a leftover. With 48 bits, collisions are unlikely among thousands of
+/// leftovers.
 fn id_of(node: NodeId, leftover: &Leftover) -> String {
     let mut hasher = DefaultHasher::new();
     (node.0, &leftover.path).hash(&mut hasher);
@@ -206,6 +228,7 @@ fn view(node: NodeId, leftover: Leftover) -> LeftoverView {
         LeftoverOrigin::Agent(name) => (Some(name), None),
         LeftoverOrigin::Job(job) => (None, Some(job)),
     };
+
     let folder = path.display().to_string();
     LeftoverView { id, agent, job, node, folder, at, expires, size, files, names }
 }

@@ -139,10 +139,11 @@ struct MapRecord {
 
 /// Loads the records in `folder`, and continues the open maps.
 pub(crate) fn start(base: &Base, jobs: Jobs, folder: PathBuf) -> Maps {
-    let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
-    let records: BTreeMap<_, _> = entries.filter_map(|entry| load(&entry.path())).collect();
+    let records = load_all(&folder);
     let open_ids: Vec<u64> =
         records.iter().filter(|(_, record)| record.is_open()).map(|(id, _)| *id).collect();
+
+    let last_id = records.keys().next_back().copied().unwrap_or(0);
     let maps = Maps {
         node: base.id,
         net: base.net.clone(),
@@ -150,24 +151,35 @@ pub(crate) fn start(base: &Base, jobs: Jobs, folder: PathBuf) -> Maps {
         supervisor: base.supervisor.clone(),
         jobs,
         folder,
-        last_id: Arc::new(Mutex::new(records.keys().next_back().copied().unwrap_or(0))),
+        last_id: Arc::new(Mutex::new(last_id)),
         records: Arc::new(Mutex::new(records)),
         progress: watch::Sender::new(()),
         cancellations: Arc::default(),
         disk: Arc::default(),
     };
+
     cancellation::serve(base, maps.clone());
     for id in open_ids {
         maps.spawn_runner(id);
     }
+
     maps
+}
+
+/// Reads all records. The folder does not exist until the first record is saved.
+fn load_all(folder: &Path) -> BTreeMap<u64, MapRecord> {
+    let Ok(entries) = fs::read_dir(folder) else { return BTreeMap::new() };
+    entries.flatten().filter_map(|entry| load(&entry.path())).collect()
 }
 
 /// Reads the record in a file that is named after the id of its map.
 fn load(path: &Path) -> Option<(u64, MapRecord)> {
-    let id = path.file_name()?.to_str()?.strip_suffix(".json")?.parse().ok()?;
-    let parse = |bytes: Vec<u8>| serde_json::from_slice(&bytes).map_err(io::Error::other);
-    match fs::read(path).and_then(parse) {
+    let file_name = path.file_name()?.to_str()?;
+    let id = file_name.strip_suffix(".json")?.parse().ok()?;
+
+    let result =
+        fs::read(path).and_then(|bytes| serde_json::from_slice(&bytes).map_err(io::Error::other));
+    match result {
         Ok(record) => Some((id, record)),
         Err(error) => {
             tracing::warn!(%error, path = %path.display(), "record of a map cannot be read");
@@ -177,13 +189,18 @@ fn load(path: &Path) -> Option<(u64, MapRecord)> {
 }
 
 impl MapRecord {
+    /// Whether some input has no outcome yet.
     fn is_open(&self) -> bool {
         self.outcomes.iter().any(Option::is_none)
     }
 
     fn unfinished_indexes(&self) -> BTreeSet<usize> {
-        let outcomes = self.outcomes.iter().enumerate();
-        outcomes.filter(|(_, outcome)| outcome.is_none()).map(|(index, _)| index).collect()
+        self.outcomes
+            .iter()
+            .enumerate()
+            .filter(|(_, outcome)| outcome.is_none())
+            .map(|(index, _)| index)
+            .collect()
     }
 
     fn has_outcome(&self, state: TaskPhase) -> bool {
@@ -221,10 +238,11 @@ impl Maps {
         };
         let id = self.new_id();
         self.records.lock().insert(id, record);
+
         if let Err(error) = self.save(id).await {
             self.records.lock().remove(&id);
-            // Deletes the file, if it was written.
-            drop(self.save(id).await);
+            // Without the record, this deletes the file, in case it was written after all.
+            let _ = self.save(id).await;
             return Err(error.into());
         }
 
@@ -232,6 +250,7 @@ impl Maps {
         if let Some(oldest) = self.forget_oldest() {
             self.save_or_warn(oldest).await;
         }
+
         Ok(id)
     }
 
@@ -260,8 +279,10 @@ impl Maps {
             if !record.can_resume() {
                 return false;
             }
+
             record.first_job = first_job;
             record.is_cancelled = false;
+            // An input without an outcome runs again.
             for outcome in &mut record.outcomes {
                 outcome.take_if(|outcome| outcome.state != TaskPhase::Done);
             }
@@ -270,6 +291,7 @@ impl Maps {
         if is_resumed != Some(true) {
             return Err(MapError::NotResumable);
         }
+
         self.spawn_runner(id);
         self.save_or_warn(id).await;
         Ok(())
@@ -277,8 +299,10 @@ impl Maps {
 
     /// Returns the plan of an ended map, for another run.
     pub(crate) fn plan_to_repeat(&self, id: u64) -> Result<MapPlan, MapError> {
-        let record = self.record(id).filter(MapRecord::can_repeat);
-        record.map(|record| MapPlan::clone(&record.plan)).ok_or(MapError::NotRepeatable)
+        match self.record(id) {
+            Some(record) if record.can_repeat() => Ok(MapPlan::clone(&record.plan)),
+            _ => Err(MapError::NotRepeatable),
+        }
     }
 
     fn spawn_runner(&self, id: u64) {
@@ -298,6 +322,7 @@ impl Maps {
         self.records.lock().get(&id).cloned()
     }
 
+    /// Returns the number that the cluster will give to the next job.
     fn next_job(&self) -> Result<u64, ProposeError> {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         Ok(group.read_tasks(|state| state.tasks().next_id()))
@@ -318,32 +343,41 @@ impl Maps {
     /// Removes the oldest ended record above [`MAX_RECORDS`] from memory, and returns its id.
     fn forget_oldest(&self) -> Option<u64> {
         let mut records = self.records.lock();
-        let oldest = *records.iter().find(|(_, record)| !record.is_open())?.0;
-        (records.len() > MAX_RECORDS && records.remove(&oldest).is_some()).then_some(oldest)
+        if records.len() <= MAX_RECORDS {
+            return None;
+        }
+
+        // Ids are times, so the first ended record is the oldest.
+        let (&oldest, _) = records.iter().find(|(_, record)| !record.is_open())?;
+        records.remove(&oldest);
+        Some(oldest)
     }
 
     /// Writes a record to its file, or deletes the file of a forgotten record. The sent files are
     /// kept while the record is open.
     async fn save(&self, id: u64) -> io::Result<()> {
         let maps = self.clone();
-        let write = move || -> io::Result<()> {
-            let _writing = maps.disk.lock();
-            let path = maps.folder.join(format!("{id}.json"));
-            let Some(record) = maps.record(id) else {
-                maps.keep_files(id, None)?;
-                return fs::remove_file(path);
-            };
+        spawn_blocking(move || maps.save_blocking(id)).await.map_err(io::Error::other)?
+    }
 
-            folder::create_private(&maps.folder)?;
-            let mut file = NamedTempFile::new_in(&maps.folder)?;
-            file.write_all(&serde_json::to_vec(&record)?)?;
-            file.as_file().sync_all()?;
-            file.persist(path)?;
-            folder::sync(&maps.folder)?;
-
-            maps.keep_files(id, record.is_open().then_some(&*record.plan))
+    fn save_blocking(&self, id: u64) -> io::Result<()> {
+        // The record is read under this lock, so that the last write has the newest version.
+        let _writing = self.disk.lock();
+        let path = self.folder.join(format!("{id}.json"));
+        let Some(record) = self.record(id) else {
+            self.keep_files(id, None)?;
+            return fs::remove_file(path);
         };
-        spawn_blocking(write).await.map_err(io::Error::other)?
+
+        folder::create_private(&self.folder)?;
+        let mut file = NamedTempFile::new_in(&self.folder)?;
+        file.write_all(&serde_json::to_vec(&record)?)?;
+        file.as_file().sync_all()?;
+        file.persist(path)?;
+        folder::sync(&self.folder)?;
+
+        let open_plan = if record.is_open() { Some(&*record.plan) } else { None };
+        self.keep_files(id, open_plan)
     }
 
     /// Saves progress. After a failure, a restart repeats some work, and loses no result.

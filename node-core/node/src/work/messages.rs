@@ -1,4 +1,8 @@
 //! Messages to agents.
+//!
+//! `Messages` calls agents by name, wherever they run, and records traced calls as spans. It also
+//! selects the targets of a message to many agents, by capability or by group. A caller that does
+//! not want to wait can *submit* a call and fetch its result later.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -34,6 +38,14 @@ pub struct Messages {
     event_feeds: EventFeeds,
     /// Owner of the submitted calls.
     tasks: TaskSet,
+}
+
+/// Call in progress that is recorded as a span once it ends.
+struct TracedCall {
+    span: OpenSpan,
+    /// Name of the span.
+    name: String,
+    agent: Name,
 }
 
 /// Error of selecting targets or of submitting a call.
@@ -89,7 +101,9 @@ impl Messages {
         &self.requests
     }
 
-    /// Calls an agent; see [`NodeHandle::call`](crate::NodeHandle::call). A call with a trace context becomes a span.
+    /// Calls an agent; see [`NodeHandle::call`](crate::NodeHandle::call).
+    ///
+    /// A call with a trace context is recorded as a span.
     ///
     /// # Errors
     ///
@@ -110,17 +124,25 @@ impl Messages {
         mut call: RpcCall,
         name: impl FnOnce(&RpcCall) -> String + Send,
     ) -> Result<CallReply, AgentCallError> {
-        let span = call.trace.and_then(OpenSpan::child_of).map(|span| {
+        // The name of the span and the agent are kept here, because the call is consumed below.
+        let mut traced = None;
+        if let Some(span) = call.trace.and_then(OpenSpan::child_of) {
             call.trace = Some(span.context);
-            (span, name(&call), call.name.clone())
-        });
+            traced = Some(TracedCall { span, name: name(&call), agent: call.name.clone() });
+        }
+
         let result = self.rpc.call(call).await;
-        if let Some((span, name, agent)) = span {
-            let routed_node = || self.rpc.routes().get(&agent).map_or(self.me, |route| route.node);
-            let node = result.as_ref().map_or_else(|_| routed_node(), |reply| reply.node);
+
+        if let Some(TracedCall { span, name, agent }) = traced {
+            let node = match &result {
+                Ok(reply) => reply.node,
+                // Without a reply, the span is attributed to the node that should have answered.
+                Err(_) => self.rpc.routes().get(&agent).map_or(self.me, |route| route.node),
+            };
             let error = result.as_ref().err().map(ToString::to_string);
             self.traces.end(span, name, agent, node, error);
         }
+
         result
     }
 
@@ -139,6 +161,7 @@ impl Messages {
     pub fn submit(&self, call: RpcCall) -> Result<AsyncHandle, SendMessageError> {
         let handle = AsyncHandle(entropy::bytes().map_err(|_| SendMessageError::Busy)?);
         let result_slot = self.async_calls.begin(handle).ok_or(SendMessageError::Busy)?;
+
         let messages = self.clone();
         self.tasks.spawn(async move { result_slot.store(messages.call(call).await) });
         Ok(handle)
@@ -154,8 +177,8 @@ impl Messages {
         self.async_calls.wait_for_result(handle, wait).await
     }
 
-    /// Returns the agents with all of these capabilities, except for those whose specification
-    /// is not `is_suitable`.
+    /// Returns the agents that have all of these capabilities, leaving out any whose specification
+    /// `is_suitable` rejects.
     ///
     /// # Errors
     ///
@@ -167,6 +190,7 @@ impl Messages {
     ) -> Result<Vec<Name>, SendMessageError> {
         let terms = vec![NameTerm::Capabilities { all: capabilities }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
+
         let mut names = Vec::new();
         loop {
             let page_query = query.clone();
@@ -178,10 +202,12 @@ impl Messages {
                 })
             };
             let page = self.requests.read(search).await?.map_err(NameError::from)?;
+
             names.extend(page.names.into_iter().map(|name| name.id));
             if names.len() > Self::MAX_TARGETS {
                 return Err(SendMessageError::TooMany);
             }
+
             match page.next {
                 Some(next) => query.after = Some(next),
                 None => return Ok(names),
@@ -216,13 +242,15 @@ impl Messages {
         &self,
         queues: Vec<Queue>,
     ) -> Result<BTreeMap<Queue, Vec<TaskCandidate>>, AskError> {
-        let read_candidates = |node: &Node| {
-            let with_candidates = |queue: Queue| {
-                let candidates = node.task_candidates(&queue);
-                (queue, candidates)
-            };
-            queues.into_iter().map(with_candidates).collect()
-        };
-        self.requests.read(read_candidates).await
+        self.requests
+            .read(move |node| {
+                let mut by_queue = BTreeMap::new();
+                for queue in queues {
+                    let candidates = node.task_candidates(&queue);
+                    by_queue.insert(queue, candidates);
+                }
+                by_queue
+            })
+            .await
     }
 }

@@ -1,4 +1,7 @@
 //! Check of edited bind mounts, on the computer that has their folders.
+//!
+//! Editing the mounts of a stack can leave a folder with its data behind. Only the computer with
+//! the folders can tell, so `operations::mounts` sends it the query of this module.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -35,19 +38,27 @@ impl MountsQuery {
     /// Returns the query for an edit to `spec`; `None` if it has no containers.
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
         let Runtime::Project(project) = &spec.runtime else { return None };
-        let services = project.services.iter();
-        let volumes = services.map(|(name, service)| (name.clone(), service.volumes.clone()));
-        Some(Self { agent: spec.name.clone(), volumes: volumes.collect() })
+
+        let volumes = project
+            .services
+            .iter()
+            .map(|(name, service)| (name.clone(), service.volumes.clone()))
+            .collect();
+        Some(Self { agent: spec.name.clone(), volumes })
     }
 
+    /// Describes a folder that the edit would abandon. Returns `None` if there is no such folder,
+    /// or if this node would not run the agent for `editor`.
     async fn answer(self, requests: RequestQueue, editor: NodeId) -> Option<String> {
         let Self { agent, volumes } = self;
         let old = requests.read(move |node| node.spec_to_check(&agent, editor)).await.ok()??;
 
         let services = volumes
             .into_iter()
-            .map(|(name, volumes)| (name, ProjectService { volumes, ..ProjectService::default() }));
-        let new = Project { services: services.collect(), ..Project::default() };
+            .map(|(name, volumes)| (name, ProjectService { volumes, ..ProjectService::default() }))
+            .collect();
+        let new = Project { services, ..Project::default() };
+
         Box::pin(covey_runner::abandoned_folder(&old, &new)).await
     }
 }

@@ -1,4 +1,8 @@
 //! Power management of the machine: its battery, and announcements of sleep and shutdown.
+//!
+//! A node that is warned in time can hand its agents over, so that they need not wait for a
+//! failover. Each operating system has a module that listens for its announcements and keeps the
+//! computer awake during jobs; the steps that they share are in `transition`.
 
 #[cfg(target_os = "linux")]
 mod battery;

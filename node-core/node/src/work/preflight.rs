@@ -33,7 +33,7 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause before a check that timed out is repeated. It is long, because a folder on a dead network
 /// share blocks a thread with each check.
 const RETRY_INTERVAL: Duration = Duration::from_mins(30);
-/// Number of checks at a time: the images of a large project take a single timeout.
+/// Number of concurrent checks, so that all images of a large stack time out together.
 const CONCURRENCY: usize = 16;
 
 /// Query that makes a node check the requirements of an agent again. The response lists the causes
@@ -53,7 +53,9 @@ impl PeerQuery for PreflightQuery {
 /// Latest results of the checks; cheap to clone.
 #[derive(Clone, Debug, Default)]
 struct CheckResults {
+    /// Time at which each requirement is due for its next check.
     valid_until: Arc<Mutex<BTreeMap<Requirement, Instant>>>,
+    /// Requirements that failed their latest check, with the causes.
     unmet: watch::Sender<UnmetRequirements>,
 }
 
@@ -62,29 +64,35 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let results = CheckResults::default();
     base.supervise_with("checks of requirements", results.clone(), check_in_rounds);
     base.supervise_with("reports of requirements", results.clone(), report);
+
     let requests = base.requests.clone();
     rpc.register(move |_, query: PreflightQuery| {
         answer(requests.clone(), results.clone(), query.agent)
     });
 }
 
+/// Repeats the checks until the node stops.
 async fn check_in_rounds(base: Base, results: CheckResults) {
-    // A registry or an engine that does not respond must not delay the discovery of a mounted share.
-    let asks_engine = |requirement: &Requirement| {
-        matches!(
-            requirement,
-            Requirement::Image(_)
-                | Requirement::Engine
-                | Requirement::EngineSpace
-                | Requirement::ShareVolume { .. }
-        )
-    };
+    // Two loops run independently, so that a registry or an engine that does not respond cannot
+    // delay the discovery of a mounted share.
     tokio::join!(
         check_selected(&base, &results, asks_engine),
         check_selected(&base, &results, |requirement| !asks_engine(requirement)),
     );
 }
 
+/// Returns `true` if checking `requirement` involves the container engine.
+fn asks_engine(requirement: &Requirement) -> bool {
+    matches!(
+        requirement,
+        Requirement::Image(_)
+            | Requirement::Engine
+            | Requirement::EngineSpace
+            | Requirement::ShareVolume { .. }
+    )
+}
+
+/// Checks the requirements that `select` accepts whenever they are due, until the node stops.
 async fn check_selected(
     base: &Base,
     results: &CheckResults,
@@ -94,6 +102,7 @@ async fn check_selected(
     while ticks.next().await {
         let Ok(needed) = base.requests.read(Node::requirements).await else { return };
         results.retain(|requirement| needed.contains(requirement));
+
         let due = needed
             .into_iter()
             .filter(|requirement| select(requirement) && results.is_due(requirement))
@@ -110,6 +119,7 @@ async fn report(base: Base, results: CheckResults) {
         if base.inputs.send(Input::Unmet(unmet)).await.is_err() {
             return;
         }
+
         tokio::select! {
             _ = changes.changed() => {}
             () = base.inputs.closed() => return,
@@ -117,6 +127,7 @@ async fn report(base: Base, results: CheckResults) {
     }
 }
 
+/// Checks all requirements of `agent` at once, even if their last results are still valid.
 async fn answer(requests: RequestQueue, results: CheckResults, agent: Name) -> Option<Vec<String>> {
     let needed = requests.read(move |node| node.requirements_of(&agent)).await.ok()?;
     timeout(PreflightQuery::TIMEOUT, results.check_all(needed)).await.ok()
@@ -142,21 +153,29 @@ impl CheckResults {
         let checks: Vec<_> =
             requirements.into_iter().map(|requirement| self.clone().check(requirement)).collect();
         let mut checks = stream::iter(checks).buffer_unordered(CONCURRENCY);
+
         let mut causes = Vec::new();
         while let Some(cause) = checks.next().await {
             causes.extend(cause);
         }
+
         causes.sort_unstable();
         causes.dedup();
         causes
     }
 
-    /// Checks a requirement, records the result, and returns the cause if it is unmet. A check
-    /// that times out is no evidence against this node.
+    /// Checks a requirement, records the result, and returns the cause if it is unmet.
     async fn check(self, requirement: Requirement) -> Option<String> {
         let result = timeout(CHECK_TIMEOUT, Box::pin(check_requirement(&requirement))).await;
-        let (cause, valid_for) =
-            result.map_or((None, RETRY_INTERVAL), |check| (check.unmet, check.valid_for));
+        let (cause, valid_for) = match result {
+            Ok(check) => (check.unmet, check.valid_for),
+            Err(_) => {
+                // A timeout is no evidence against this node.
+                tracing::debug!("check of a requirement timed out; assuming that it is met");
+                (None, RETRY_INTERVAL)
+            }
+        };
+
         self.valid_until.lock().insert(requirement.clone(), Instant::now() + valid_for);
         self.unmet.send_if_modified(|unmet| {
             let previous = match &cause {
@@ -165,6 +184,7 @@ impl CheckResults {
             };
             previous != cause
         });
+
         cause
     }
 }

@@ -1,9 +1,14 @@
-//! Requests of a retirement to other members: store a snapshot, and end a membership.
+//! Requests that members send to each other during a retirement.
+//!
+//! A retirement is the planned removal of a member. Its snapshots are first copied to members that
+//! stay (`copy_to`). The leaving member then asks an admin to revoke its certificate
+//! (`request_revocation`), either on its own or because that admin told it to (`dismiss`).
 
 use std::{io, sync::Arc, time::Duration};
 
 use covey_net::{Net, Tunnel};
 use covey_node_logic::Command;
+use covey_raft::ConsensusHandle;
 use covey_runner::Host;
 use covey_types::{
     Name, NodeId,
@@ -50,8 +55,8 @@ impl TunnelRequest for RevocationRequest {
     const ROLE: Role = Role::Observer;
 }
 
-/// Request of an admin to a member, to have itself revoked by that admin and then leave. The
-/// member responds only with `false`, if it stays.
+/// Request of an admin that a member leave the cluster. The member asks that admin for its
+/// revocation, and then retires. It responds only if it stays, with `false`.
 #[derive(Debug, Serialize, Deserialize)]
 struct Dismissal {}
 
@@ -67,43 +72,35 @@ pub(crate) fn start(base: &Base) {
     base.tunnels.register(move |_, copy: SnapshotCopy, tunnel| {
         serve_copy(me, host.clone(), requests.clone(), copy, tunnel).map(drop)
     });
-    // A node either leaves or revokes, so two admins that dismiss each other do not both go.
+
+    // Leaving takes this lock for writing, and revoking another member takes it for reading. Two
+    // admins that dismiss each other therefore cannot both go.
     let removal = Arc::new(RwLock::new(()));
     let (requests, lock) = (base.requests.clone(), Arc::clone(&removal));
     base.tunnels.register(move |from, _: RevocationRequest, tunnel| {
         serve_revocation(me, requests.clone(), Arc::clone(&lock), from, tunnel).map(drop)
     });
+
     let (net, consensus) = (base.net.clone(), base.consensus.clone());
     let requests = base.requests.clone();
-    base.tunnels.register(move |from, _: Dismissal, mut tunnel| {
-        let (net, consensus, requests) = (net.clone(), consensus.clone(), requests.clone());
+    base.tunnels.register(move |from, _: Dismissal, tunnel| {
         let removal = Arc::clone(&removal);
-        async move {
-            if let Ok(_leaving) = removal.try_write() {
-                if let Some(group) = consensus.group() {
-                    group.leave(VOTE_TIMEOUT).await;
-                }
-                if request_revocation(&net, from).await {
-                    drop(requests.command(me, Command::Retire).await);
-                    return;
-                }
-            }
-            drop(tunnel::write(&mut tunnel, &false).await);
-        }
+        serve_dismissal(me, net.clone(), consensus.clone(), requests.clone(), removal, from, tunnel)
     });
 }
 
 /// Asks `member` to retire, and waits until it is revoked or has refused.
 ///
-/// A revocation closes the connections to the member at once. A member that is not told before
-/// would take the others for lost, and continue their work alone.
+/// A revocation closes the connections to the member at once. A member that was not told first
+/// would consider the others lost, and continue their work alone.
 pub(crate) async fn dismiss(net: &Net, member: NodeId) {
     let exchange = async {
         let mut tunnel = tunnel::open(net, member, &Dismissal {}).await?;
         tunnel::read::<bool>(&mut tunnel).await
     };
+
     // The revocation closes the tunnel, so only the roster shows the outcome.
-    drop(timeout(DISMISSAL_TIMEOUT, exchange).await);
+    let _ = timeout(DISMISSAL_TIMEOUT, exchange).await;
 }
 
 /// Makes `keeper` store a snapshot. Returns `true` if the snapshot is stored.
@@ -111,6 +108,7 @@ pub(crate) async fn copy_to(net: &Net, host: &Host, keeper: NodeId, copy: Snapsh
     if keeper == net.node() {
         return store(host, copy).await;
     }
+
     let Ok(mut tunnel) = tunnel::open(net, keeper, &copy).await else { return false };
     tunnel::read(&mut tunnel).await.unwrap_or(false)
 }
@@ -121,24 +119,33 @@ pub(crate) async fn request_revocation(net: &Net, admin: NodeId) -> bool {
     let Ok(mut tunnel) = tunnel::open(net, admin, &RevocationRequest {}).await else {
         return false;
     };
-    // The revocation closes the tunnel, so the second response may be lost.
-    read_response(&mut tunnel).await == Some(true)
-        && read_response(&mut tunnel).await != Some(false)
+
+    let has_agreed = read_response(&mut tunnel).await == Some(true);
+    if !has_agreed {
+        return false;
+    }
+
+    // The revocation closes the tunnel, so a lost second response counts as a success.
+    read_response(&mut tunnel).await != Some(false)
 }
 
+/// Reads one response to a revocation request; `None` if it does not arrive.
 async fn read_response(tunnel: &mut Tunnel) -> Option<bool> {
     timeout(REVOCATION_TIMEOUT, tunnel::read(tunnel)).await.ok()?.ok()
 }
 
+/// Fetches a snapshot onto this node's disk. Returns `true` if it is stored afterwards.
 async fn store(host: &Host, copy: SnapshotCopy) -> bool {
     let SnapshotCopy { agent, snapshot, source } = copy;
     let version = snapshot.version.clone();
     let snapshot = Box::new(snapshot);
     let fetch = DataOperation::Fetch { snapshot, sources: vec![source], is_standby: false };
     host.operate_on_data(agent.clone(), fetch).await;
+
     host.catalog(&agent).snapshot(&version).is_some()
 }
 
+/// Stores a snapshot for another member, provided that this node may keep the agent's data.
 async fn serve_copy(
     me: NodeId,
     host: Host,
@@ -147,11 +154,14 @@ async fn serve_copy(
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
     let agent = copy.agent.clone();
-    let is_allowed = requests.read(move |node| node.may_keep_data(&agent, me));
-    let is_stored = is_allowed.await.unwrap_or(false) && store(&host, copy).await;
+    let is_allowed =
+        requests.read(move |node| node.may_keep_data(&agent, me)).await.unwrap_or(false);
+    let is_stored = is_allowed && store(&host, copy).await;
+
     tunnel::write(&mut tunnel, &is_stored).await
 }
 
+/// Revokes the member `from` at its request, if this node is an admin and is not leaving itself.
 async fn serve_revocation(
     me: NodeId,
     requests: RequestQueue,
@@ -160,12 +170,42 @@ async fn serve_revocation(
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
     let staying = removal.try_read();
-    let is_admin = requests.read(move |node| node.role_of(me) == Some(Role::Admin));
-    let agrees = is_admin.await.unwrap_or(false) && staying.is_ok();
+    let is_admin =
+        requests.read(move |node| node.role_of(me) == Some(Role::Admin)).await.unwrap_or(false);
+    let agrees = is_admin && staying.is_ok();
     tunnel::write(&mut tunnel, &agrees).await?;
+
     let is_revoked = agrees && requests.command(me, Command::Revoke { node: from }).await.is_ok();
     drop(staying);
+
     tunnel::write(&mut tunnel, &is_revoked).await
+}
+
+/// Leaves the cluster at the request of `admin`, or responds that this node stays.
+async fn serve_dismissal(
+    me: NodeId,
+    net: Net,
+    consensus: ConsensusHandle,
+    requests: RequestQueue,
+    removal: Arc<RwLock<()>>,
+    admin: NodeId,
+    mut tunnel: Tunnel,
+) {
+    if let Ok(_leaving) = removal.try_write() {
+        // The vote is transferred first, because the revocation closes all connections.
+        if let Some(group) = consensus.group() {
+            group.leave(VOTE_TIMEOUT).await;
+        }
+
+        if request_revocation(&net, admin).await {
+            tracing::info!(%admin, "retiring at the request of an admin");
+            let _ = requests.command(me, Command::Retire).await;
+            return;
+        }
+    }
+
+    // The admin may have closed the tunnel already.
+    let _ = tunnel::write(&mut tunnel, &false).await;
 }
 
 #[cfg(test)]

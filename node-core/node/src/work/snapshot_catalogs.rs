@@ -1,4 +1,7 @@
 //! Catalogs of the members: the snapshots of an agent's data that each one stores.
+//!
+//! This module has both sides of the exchange: `snapshots_on` asks a member for its list through
+//! a tunnel, and `start` answers such requests.
 
 use std::{io, time::Duration};
 
@@ -55,6 +58,7 @@ pub(crate) async fn snapshots_on(
     if node == net.node() {
         return Ok(local_snapshots(host, agent));
     }
+
     let exchange = async {
         let mut tunnel = tunnel::open(net, node, &CatalogRequest { agent: agent.clone() }).await?;
         let mut snapshots = Vec::new();
@@ -75,11 +79,16 @@ async fn serve(
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
     let snapshots = local_snapshots(&host, &agent);
-    if requests.read(move |node| node.may_read_data(&agent, from)).await.unwrap_or(false) {
+
+    // A member without access gets an empty list.
+    let may_read =
+        requests.read(move |node| node.may_read_data(&agent, from)).await.unwrap_or(false);
+    if may_read {
         for snapshot in &snapshots {
             tunnel::write(&mut tunnel, &Some(snapshot)).await?;
         }
     }
+
     tunnel::write(&mut tunnel, &None::<DataSnapshot>).await
 }
 

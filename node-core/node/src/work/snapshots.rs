@@ -1,4 +1,7 @@
 //! Snapshots that this node takes at the request of a member, or of the folders of stopped agents.
+//!
+//! A person may edit the folder of an agent while it is stopped. A periodic scan finds such changes
+//! and snapshots them.
 
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ use crate::{
 
 /// Shortest pause between two scans of the folders of stopped agents.
 const MIN_SCAN_PAUSE: Duration = Duration::from_mins(1);
-/// Longest such pause.
+/// Longest pause between two scans.
 const MAX_SCAN_PAUSE: Duration = Duration::from_hours(1);
 /// Ratio of a pause to the duration of the scan before it.
 const PAUSE_FACTOR: u32 = 100;
@@ -46,11 +49,14 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     base.supervise("folders of stopped agents", scan_closed_folders);
 }
 
+/// Snapshots the changed folders of stopped agents at intervals, until the node stops.
 async fn scan_closed_folders(base: Base) {
     let mut pause = MIN_SCAN_PAUSE;
     while timeout(pause, base.inputs.closed()).await.is_err() {
         let start = Instant::now();
         base.host.snapshot_changed_folders().await;
+
+        // A slow scan is followed by a long pause, so that scanning does not keep the disk busy.
         pause = (start.elapsed() * PAUSE_FACTOR).clamp(MIN_SCAN_PAUSE, MAX_SCAN_PAUSE);
     }
 }

@@ -21,7 +21,7 @@ pub(crate) struct ServiceActionQuery {
 impl PeerQuery for ServiceActionQuery {
     const NAME: &'static str = "service_action";
     const ROLE: Role = Role::Operator;
-    // A database may have many minutes for its stop.
+    // A database may be allowed many minutes to stop.
     const TIMEOUT: Duration = Duration::from_mins(30);
     type Response = Result<(), String>;
 }

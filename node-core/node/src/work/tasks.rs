@@ -7,8 +7,9 @@
 //!
 //! # Out of scope
 //!
-//! Assignment: `covey_cluster_logic::tasks`. Idempotent calls: `rpc`. Jobs, which their nodes run and
-//! report: `jobs`.
+//! - The choice of an agent for a task is in `covey_cluster_logic::tasks`.
+//! - Idempotent calls are in `rpc`.
+//! - Jobs are run and reported by the nodes that they are assigned to, in `jobs`.
 
 mod attempt;
 mod check;

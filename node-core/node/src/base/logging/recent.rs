@@ -1,6 +1,6 @@
 //! Latest lines of the process's log, which other nodes can read.
 
-use std::{collections::VecDeque, iter};
+use std::collections::VecDeque;
 
 use parking_lot::Mutex;
 
@@ -20,6 +20,7 @@ pub(super) fn store(event: &[u8]) {
     for line in String::from_utf8_lossy(event).lines() {
         let mut line = without_colours(line);
         line.truncate(line.floor_char_boundary(MAX_LINE_LEN));
+
         if lines.len() >= CAPACITY {
             lines.pop_front();
         }
@@ -30,20 +31,33 @@ pub(super) fn store(event: &[u8]) {
 /// Returns the newest lines that contain `search` regardless of case, oldest first.
 pub(crate) fn newest_lines(count: u32, search: &str) -> Vec<String> {
     let search = search.to_lowercase();
+    let count = usize::try_from(count).unwrap_or(usize::MAX);
+
     let lines = LINES.lock();
-    let matches = lines.iter().rev().filter(|line| line.to_lowercase().contains(&search));
-    let mut matches: Vec<String> =
-        matches.take(usize::try_from(count).unwrap_or(usize::MAX)).cloned().collect();
+    let mut matches: Vec<String> = lines
+        .iter()
+        .rev()
+        .filter(|line| line.to_lowercase().contains(&search))
+        .take(count)
+        .cloned()
+        .collect();
     matches.reverse();
     matches
 }
 
-/// Removes the colour codes for terminals.
+/// Removes the colour codes for terminals, which have the form `ESC [ … m`.
 fn without_colours(line: &str) -> String {
     let mut parts = line.split("\u{1b}[");
-    let first = parts.next().unwrap_or_default();
-    let rest = parts.map(|part| part.split_once('m').map_or(part, |(_, text)| text));
-    iter::once(first).chain(rest).collect()
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+
+    for part in parts {
+        match part.split_once('m') {
+            Some((_code, text)) => plain.push_str(text),
+            None => plain.push_str(part),
+        }
+    }
+
+    plain
 }
 
 #[cfg(test)]

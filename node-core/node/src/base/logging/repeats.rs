@@ -1,4 +1,8 @@
 //! Suppression of repeated warnings.
+//!
+//! A lasting fault can produce the same warning many times a second, and so bury all other lines.
+//! The writer in this module receives each formatted event from `tracing`, and counts the repeats
+//! instead of writing them all.
 
 use std::{
     collections::BTreeMap,
@@ -16,33 +20,52 @@ use super::recent;
 /// Writes the log to standard error, and suppresses repeats. Warnings and errors that differ only
 /// in digits count as repeats; only the 1st, 10th, 100th and so on within a minute are written.
 #[derive(Debug, Default)]
-pub(super) struct FoldingLogWriter(Mutex<Repeats>);
+pub(super) struct FoldingLogWriter {
+    repeats: Mutex<Repeats>,
+}
 
-/// Writer of a single event. Holds the repeat counters only if the event is a warning or an error.
+/// Writer of a single event.
 #[derive(Debug)]
-pub(super) struct LogEventWriter<'a>(Option<&'a Mutex<Repeats>>);
+pub(super) struct LogEventWriter<'a> {
+    /// `None` unless the event is a warning or an error; other events are never suppressed.
+    repeats: Option<&'a Mutex<Repeats>>,
+}
 
-/// Time of the first occurrence and count of each warning of the last minute, by the text of the
-/// warning without digits.
+/// Warnings of the last minute.
 #[derive(Debug, Default)]
-struct Repeats(BTreeMap<Vec<u8>, (Instant, u32)>);
+struct Repeats {
+    /// The key is the text of the warning without its digits.
+    by_text: BTreeMap<Vec<u8>, Occurrences>,
+}
+
+#[derive(Debug)]
+struct Occurrences {
+    first_seen: Instant,
+    count: u32,
+}
 
 impl<'a> MakeWriter<'a> for FoldingLogWriter {
     type Writer = LogEventWriter<'a>;
 
     fn make_writer(&'a self) -> LogEventWriter<'a> {
-        LogEventWriter(None)
+        LogEventWriter { repeats: None }
     }
 
     fn make_writer_for(&'a self, event: &Metadata<'_>) -> LogEventWriter<'a> {
-        LogEventWriter((*event.level() <= Level::WARN).then_some(&self.0))
+        let repeats = if *event.level() <= Level::WARN { Some(&self.repeats) } else { None };
+        LogEventWriter { repeats }
     }
 }
 
 impl Write for LogEventWriter<'_> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        let repeats = self.0.map(Mutex::lock);
-        match repeats.map_or(Some(1), |mut repeats| repeats.record(event, Instant::now())) {
+        let count = match self.repeats {
+            Some(repeats) => repeats.lock().record(event, Instant::now()),
+            None => Some(1),
+        };
+
+        match count {
+            // The event is suppressed.
             None => {}
             Some(1) => write(event)?,
             Some(count) => {
@@ -51,6 +74,7 @@ impl Write for LogEventWriter<'_> {
                 write(&[line, suffix.as_bytes()].concat())?;
             }
         }
+
         Ok(event.len())
     }
 
@@ -69,17 +93,25 @@ fn write(event: &[u8]) -> io::Result<()> {
 /// Replaces the control characters of an event, whose fields may contain text of other nodes. The
 /// colours of the log itself stay.
 fn without_controls(event: &str) -> String {
-    let is_colour = |rest: &str| {
-        let sequence = rest.strip_prefix("\x1b[").and_then(|rest| rest.split_once('m'));
-        sequence.is_some_and(|(code, _)| {
-            matches!(code, "0" | "1" | "2" | "3" | "31" | "32" | "33" | "34" | "35")
-        })
-    };
-    let replace = |(index, character): (usize, char)| {
-        let is_kept = !ansi::is_control(character) || event.get(index..).is_some_and(is_colour);
-        if is_kept { character } else { char::REPLACEMENT_CHARACTER }
-    };
-    event.char_indices().map(replace).collect()
+    let mut safe = String::with_capacity(event.len());
+    for (index, character) in event.char_indices() {
+        let (_, rest) = event.split_at(index);
+        if ansi::is_control(character) && !starts_with_colour(rest) {
+            safe.push(char::REPLACEMENT_CHARACTER);
+        } else {
+            safe.push(character);
+        }
+    }
+
+    safe
+}
+
+/// Whether `text` begins with one of the colour or style codes that the log itself uses.
+fn starts_with_colour(text: &str) -> bool {
+    let Some(sequence) = text.strip_prefix("\x1b[") else { return false };
+    let Some((code, _)) = sequence.split_once('m') else { return false };
+
+    matches!(code, "0" | "1" | "2" | "3" | "31" | "32" | "33" | "34" | "35")
 }
 
 impl Repeats {
@@ -90,14 +122,19 @@ impl Repeats {
     /// Counts an event. Returns the count of its repeats so far if the event should be written, and
     /// `None` if it is suppressed.
     fn record(&mut self, event: &[u8], now: Instant) -> Option<u32> {
-        self.0.retain(|_, (first_seen, _)| now.duration_since(*first_seen) < Self::WINDOW);
+        self.by_text.retain(|_, seen| now.duration_since(seen.first_seen) < Self::WINDOW);
+
         let key: Vec<u8> = event.iter().copied().filter(|byte| !byte.is_ascii_digit()).collect();
-        if self.0.len() >= Self::CAPACITY && !self.0.contains_key(&key) {
+        if self.by_text.len() >= Self::CAPACITY && !self.by_text.contains_key(&key) {
+            // A warning that cannot be counted is written rather than lost.
             return Some(1);
         }
-        let (_, count) = self.0.entry(key).or_insert((now, 0));
-        *count = count.saturating_add(1);
-        (10_u32.pow(count.ilog10()) == *count).then_some(*count)
+
+        let seen = self.by_text.entry(key).or_insert(Occurrences { first_seen: now, count: 0 });
+        seen.count = seen.count.saturating_add(1);
+
+        let is_power_of_ten = 10_u32.pow(seen.count.ilog10()) == seen.count;
+        if is_power_of_ten { Some(seen.count) } else { None }
     }
 }
 

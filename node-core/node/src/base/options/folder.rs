@@ -1,28 +1,34 @@
-//! Location and permissions of a user's folders.
+//! Locations of a user's folders, by the conventions of each operating system.
 
 use std::{env, path::PathBuf};
 
 /// Returns the folder that contains the data folders of this user's profiles.
 pub(super) fn user_data_dir() -> Option<PathBuf> {
-    let var = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     if cfg!(windows) {
-        return var("LOCALAPPDATA").map(|base| base.join("Covey"));
+        return Some(path_from_env("LOCALAPPDATA")?.join("Covey"));
     }
     if cfg!(target_os = "macos") {
-        return var("HOME").map(|home| home.join("Library/Application Support/Covey"));
+        return Some(path_from_env("HOME")?.join("Library/Application Support/Covey"));
     }
-    var("XDG_DATA_HOME")
-        .or_else(|| var("HOME").map(|home| home.join(".local/share")))
-        .map(|base| base.join("covey"))
+
+    let data_home = match path_from_env("XDG_DATA_HOME") {
+        Some(path) => path,
+        None => path_from_env("HOME")?.join(".local/share"),
+    };
+    Some(data_home.join("covey"))
+}
+
+/// Returns the value of an environment variable, if it is an absolute path.
+fn path_from_env(name: &str) -> Option<PathBuf> {
+    env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute())
 }
 
 /// Returns the folder through which this user's instances on this machine discover each other.
 #[must_use]
 pub fn rendezvous_dir() -> PathBuf {
-    let runtime = env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).filter(|dir| dir.is_dir());
-    match runtime {
-        Some(dir) => dir.join("covey"),
-        None => env::temp_dir().join(format!("covey-{}", user())),
+    match env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from) {
+        Some(dir) if dir.is_dir() => dir.join("covey"),
+        _ => env::temp_dir().join(format!("covey-{}", user())),
     }
 }
 

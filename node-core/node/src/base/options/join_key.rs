@@ -1,4 +1,8 @@
-//! End of a configured join key: a node uses a key once, and then removes it from its settings.
+//! Single use of a configured join key.
+//!
+//! A join key is an invite link in the settings or the environment, with which a node joins its
+//! cluster unattended. Once the node has joined, it removes the key from its settings file, and
+//! remembers not to use it again.
 
 use std::{
     fs::{self, File},
@@ -19,8 +23,12 @@ const USED_FILE: &str = "used-join-key";
 /// Drops a join key that this node has used, and adds the addresses of an unused key to the peers.
 pub(crate) fn apply(options: &mut StartOptions) {
     let used_id = fs::read_to_string(options.path(USED_FILE)).unwrap_or_default();
-    options.join_key.take_if(|link| hex(&link.key.id().0) == used_id);
-    if let Some(link) = &options.join_key {
+    let Some(link) = &options.join_key else { return };
+
+    if hex(&link.key.id().0) == used_id {
+        tracing::debug!("ignoring a join key that was already used");
+        options.join_key = None;
+    } else {
         options.peers.extend(link.addresses.iter().cloned());
     }
 }
@@ -28,7 +36,8 @@ pub(crate) fn apply(options: &mut StartOptions) {
 /// Removes `key` from the settings file, and records it as used even if that fails.
 pub(crate) fn discard(data_dir: &Path, key: InviteKey) -> io::Result<()> {
     let removal = remove_from_settings(&data_dir.join(StartOptions::FILE), key);
-    fs::write(data_dir.join(USED_FILE), hex(&key.id().0)).and(removal)
+    fs::write(data_dir.join(USED_FILE), hex(&key.id().0))?;
+    removal
 }
 
 /// Replaces the settings file atomically by a copy without the line of `key`.
@@ -36,26 +45,34 @@ fn remove_from_settings(path: &Path, key: InviteKey) -> io::Result<()> {
     if !path.exists() {
         return Ok(());
     }
+
+    // If the file is a symbolic link, replace its target and keep the link.
     let path = path.canonicalize()?;
     let text = fs::read_to_string(&path)?;
     let rest: String = text.split_inclusive('\n').filter(|line| !sets_key(line, key)).collect();
     if rest == text {
         return Ok(());
     }
+
     let copy_path = path.with_extension("new");
     let mut copy = File::create(&copy_path)?;
     copy.set_permissions(fs::metadata(&path)?.permissions())?;
     copy.write_all(rest.as_bytes())?;
     copy.sync_all()?;
+
     fs::rename(&copy_path, &path)?;
-    path.parent().map_or(Ok(()), folder::sync)
+    if let Some(parent) = path.parent() {
+        folder::sync(parent)?;
+    }
+    Ok(())
 }
 
 /// Returns `true` if `line` sets `join_key` to a link with `key`.
 fn sets_key(line: &str, key: InviteKey) -> bool {
-    let table = line.parse::<toml::Table>().unwrap_or_default();
-    let link = table.get("join_key").and_then(toml::Value::as_str);
-    link.is_some_and(|link| link.parse::<InviteLink>().is_ok_and(|link| link.key == key))
+    let Ok(table) = line.parse::<toml::Table>() else { return false };
+    let Some(toml::Value::String(text)) = table.get("join_key") else { return false };
+
+    text.parse::<InviteLink>().is_ok_and(|link| link.key == key)
 }
 
 #[cfg(test)]

@@ -29,6 +29,7 @@ impl Faults {
     ) -> impl Future<Output = ()> + use<F> {
         let (trigger, triggered) = oneshot::channel();
         self.0.lock().insert(name, trigger);
+
         let task = Box::pin(task);
         async move {
             tokio::select! {

@@ -1,4 +1,8 @@
-//! Questions of the host to people, and the tokens that their sign-ins yield.
+//! Questions that agents put to people, and the tokens that result from sign-ins.
+//!
+//! A question is stored in the cluster state, so that an operator can answer it at any node. A
+//! question with a link asks the person to sign in to an outside service for the agent. The tokens
+//! from that sign-in are stored as a secret.
 
 use covey_cluster_logic::{cluster_state::ClusterState, questions::QuestionPlan};
 use covey_node_logic::{Command, Node};
@@ -40,6 +44,7 @@ pub(super) async fn ask(
     if link.is_some() {
         withdraw_stale_links(primitives, user.messages().node(), &agent).await?;
     }
+
     let plan = QuestionPlan {
         text,
         form,
@@ -53,9 +58,11 @@ pub(super) async fn ask(
         session: None,
     };
     let (cluster, id) = open_question(primitives, plan, None).await?;
+
     let mut withdrawal = QuestionWithdrawal { primitives, tasks, question: Some((cluster, id)) };
     let view = wait_for_end(primitives, cluster, id).await?;
     withdrawal.disarm();
+
     Ok(view.answer.map(|answer| answer.to_string()))
 }
 
@@ -63,7 +70,9 @@ pub(super) async fn ask(
 pub(super) async fn sign_in(user: &Caller, agent: &Name) -> ApiResult<Option<SecretValue>> {
     let name = own_secret(user, agent).await?;
     let secrets = user.read(move |node: &Node| node.open_secrets(&[name]).ok()).await?;
-    Ok(secrets.and_then(|mut secrets| secrets.pop()).map(|(_, value)| value))
+    let Some(mut secrets) = secrets else { return Ok(None) };
+
+    Ok(secrets.pop().map(|(_, value)| value))
 }
 
 /// Stores the tokens of an agent as a secret that only this node reads. Two nodes with the same
@@ -75,7 +84,9 @@ pub(super) async fn store_sign_in(
 ) -> ApiResult<()> {
     let name = own_secret(user, agent).await?;
     let audience = Some(Audience::Only([user.messages().node()].into()));
-    user.command(Command::SetSecret { name, value, audience }).await.map(drop)
+
+    user.command(Command::SetSecret { name, value, audience }).await?;
+    Ok(())
 }
 
 /// Returns the name of the secret with the tokens. Fails if a different node has taken that name,
@@ -85,28 +96,41 @@ async fn own_secret(user: &Caller, agent: &Name) -> ApiResult<SecretName> {
     let suffix: String = hex(&me.0).chars().take(8).collect();
     let text = format!("{agent}/SIGN_IN_{suffix}");
     let name = SecretName::new(&text).map_err(|_| ErrorCode::bad_value("name", text.clone()))?;
+
     let secrets = user.read(Node::secrets).await?;
     if secrets.iter().any(|secret| secret.name == name && secret.owner != me) {
         let reason = format!("the secret {name} belongs to a different computer");
         return Err(ErrorCode::BadArguments { reason }.into());
     }
+
     Ok(name)
 }
 
-/// Withdraws the sign-ins that an agent left open when this node ended. No answer can complete them.
+/// Withdraws the sign-in questions that an agent left open when this node last stopped, because no
+/// answer can complete them any more.
 async fn withdraw_stale_links(primitives: &Primitives, me: NodeId, agent: &Name) -> ApiResult<()> {
     let group = primitives.wait_for_group().await?;
-    let find = |state: &ClusterState| -> Vec<u64> {
-        let stale = state.questions().iter_open().filter(|open| {
-            open.by == me && open.plan.link.is_some() && open.plan.agent.as_ref() == Some(agent)
-        });
-        stale.map(|open| open.id).collect()
-    };
-    let (questions, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
-    for question in questions {
+    let (stale_questions, _) = group
+        .read_linearizable(PROPOSE_TIMEOUT, |state: &ClusterState| open_links(state, me, agent))
+        .await?;
+
+    for question in stale_questions {
+        tracing::debug!(%agent, question, "withdrawing a stale sign-in question");
         withdraw(primitives, group.cluster(), question).await;
     }
+
     Ok(())
+}
+
+/// Returns the numbers of the open sign-in questions that the node `me` has asked for `agent`.
+fn open_links(state: &ClusterState, me: NodeId, agent: &Name) -> Vec<u64> {
+    state
+        .questions()
+        .iter_open()
+        .filter(|open| open.by == me && open.plan.agent.as_ref() == Some(agent))
+        .filter(|open| open.plan.link.is_some())
+        .map(|open| open.id)
+        .collect()
 }
 
 impl QuestionWithdrawal<'_> {
@@ -117,10 +141,12 @@ impl QuestionWithdrawal<'_> {
 
 impl Drop for QuestionWithdrawal<'_> {
     fn drop(&mut self) {
-        if let (Some((cluster, question)), Ok(runtime)) = (self.question, Handle::try_current()) {
-            let primitives = self.primitives.clone();
-            let withdrawal = async move { withdraw(&primitives, cluster, question).await };
-            self.tasks.spawn_on(withdrawal, &runtime);
-        }
+        let Some((cluster, question)) = self.question else { return };
+        let Ok(runtime) = Handle::try_current() else { return };
+
+        // `drop` cannot await, so a task does the work.
+        let primitives = self.primitives.clone();
+        let withdrawal = async move { withdraw(&primitives, cluster, question).await };
+        self.tasks.spawn_on(withdrawal, &runtime);
     }
 }

@@ -1,4 +1,7 @@
 //! Commands about barriers.
+//!
+//! A barrier holds back its parties until all of them have arrived. It can be used repeatedly, and
+//! each round is called a *generation*.
 
 use covey_cluster_logic::coordination::CoordinationCommand;
 use covey_raft::Arrive;
@@ -52,6 +55,7 @@ pub(crate) async fn wait_at_barrier(
     let session = session(caller.holder_name(request.session)?, request.key.as_ref())?;
     let wait = check_wait(Some(request.wait_ms))?;
     let key = key(request.key)?;
+
     let arrive = Arrive { barrier, session, parties, wait, key };
     let (generation, outcome) = caller.primitives.consensus.arrive(arrive).await?;
     Ok(BarrierPassed { generation, outcome })
@@ -59,10 +63,11 @@ pub(crate) async fn wait_at_barrier(
 
 pub(crate) async fn break_barrier(control: &Control, request: BreakBarrier) -> ApiResult<()> {
     let BreakBarrier { barrier, generation } = request;
-    let operator = Name::new("operator");
-    let operator =
-        operator.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+    let operator = Name::new("operator")
+        .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let by = LeaseHolder::session(control.node.id(), operator);
+
     let command = CoordinationCommand::Break { barrier, generation, by };
-    propose(&control.caller, command, None).await.map(drop)
+    propose(&control.caller, command, None).await?;
+    Ok(())
 }

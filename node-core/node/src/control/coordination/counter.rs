@@ -1,4 +1,7 @@
 //! Commands about counters.
+//!
+//! A counter with scope `cluster` lives in the Raft state machine. One with scope `global` is a
+//! CRDT, which stays writable without a quorum. Each command first finds out which kind it has.
 
 use covey_cluster_logic::coordination::{CoordinationCommand, CoordinationResponse, CounterView};
 use covey_node_logic::{crdt::CrdtCommand, outbox::CrdtOutcome, records::CounterTotal};
@@ -71,12 +74,12 @@ pub struct RemoveCounter {
 
 pub(crate) async fn add(caller: &Caller, request: AddToCounter) -> ApiResult<Counted> {
     let AddToCounter { counter, by, scope, fence, key } = request;
-    let value = match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, scope).await?
-    {
+    let path = scope::resolve_path(caller, ScopedValueKind::Counter, &counter, scope).await?;
+
+    let value = match path {
         AccessPath::Consensus => {
-            let response =
-                propose(caller, fenced(fence, CoordinationCommand::Add { counter, by }), key)
-                    .await?;
+            let command = fenced(fence, CoordinationCommand::Add { counter, by });
+            let response = propose(caller, command, key).await?;
             let CoordinationResponse::Counted { value } = response else {
                 return Err(unexpected(&response));
             };
@@ -84,6 +87,7 @@ pub(crate) async fn add(caller: &Caller, request: AddToCounter) -> ApiResult<Cou
         }
         AccessPath::Crdt(crdt_scope) => {
             scope::reject_consensus_options(crdt_scope, fence.as_ref(), key.as_ref())?;
+
             let response = caller.primitives.change(CrdtCommand::Count { counter, by }).await?;
             let CrdtOutcome::Counted { value } = response else {
                 return Err(unexpected(&response));
@@ -91,11 +95,13 @@ pub(crate) async fn add(caller: &Caller, request: AddToCounter) -> ApiResult<Cou
             value
         }
     };
+
     Ok(Counted { value: value.to_string() })
 }
 
 pub(crate) async fn counter(caller: &Caller, request: ReadCounter) -> ApiResult<CounterRead> {
     let ReadCounter { counter, scope, stale } = request;
+
     match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, scope).await? {
         AccessPath::Consensus => {
             let consensus = &caller.primitives.consensus;
@@ -103,9 +109,10 @@ pub(crate) async fn counter(caller: &Caller, request: ReadCounter) -> ApiResult<
             Ok(CounterRead { found: CounterView::new(&counter, value), index: Some(index) })
         }
         AccessPath::Crdt(_) => {
-            let view = caller.primitives.crdt_counter(counter.clone()).await?;
-            let view = view.unwrap_or_else(|| CounterTotal::default().view(&counter));
-            Ok(CounterRead { found: view, index: None })
+            // A counter that was never changed reads as zero.
+            let existing = caller.primitives.crdt_counter(counter.clone()).await?;
+            let found = existing.unwrap_or_else(|| CounterTotal::default().view(&counter));
+            Ok(CounterRead { found, index: None })
         }
     }
 }
@@ -113,9 +120,11 @@ pub(crate) async fn counter(caller: &Caller, request: ReadCounter) -> ApiResult<
 pub(crate) async fn discard(control: &Control, request: RemoveCounter) -> ApiResult<()> {
     let caller = &control.caller;
     let RemoveCounter { counter } = request;
+
     match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, None).await? {
         AccessPath::Consensus => {
-            propose(caller, CoordinationCommand::Discard { counter }, None).await.map(drop)
+            propose(caller, CoordinationCommand::Discard { counter }, None).await?;
+            Ok(())
         }
         // A CRDT counter cannot be removed, because concurrent changes of other nodes could not be
         // distinguished from the removed ones.

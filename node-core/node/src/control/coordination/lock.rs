@@ -1,4 +1,7 @@
 //! Commands about locks, elections and semaphores.
+//!
+//! All three grant *leases*, which expire unless their holder renews them. Each grant comes with a
+//! fencing token, by which later commands refer to the lease.
 
 use std::time::Duration;
 
@@ -46,6 +49,7 @@ pub struct LeaseHeld {
 pub struct RenewLease {
     /// Lock, election or semaphore.
     pub lock: LockKey,
+    /// Fencing token with which the lease was granted.
     pub token: u64,
 }
 
@@ -65,6 +69,7 @@ pub struct RevokeLease {
 pub struct ReleaseLease {
     /// Lock, election or semaphore.
     pub lock: LockKey,
+    /// Fencing token with which the lease was granted.
     pub token: u64,
     /// Idempotency key: a repeated request returns the first response.
     #[ts(optional)]
@@ -102,27 +107,34 @@ pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult
         wait: check_wait(request.wait_ms)?,
         key: key(request.key)?,
     };
-    Ok(LeaseHeld { token: caller.primitives.consensus.acquire(acquire).await? })
+
+    let token = caller.primitives.consensus.acquire(acquire).await?;
+    Ok(LeaseHeld { token })
 }
 
 pub(crate) async fn renew(caller: &Caller, request: RenewLease) -> ApiResult<()> {
     let RenewLease { lock, token } = request;
-    propose(caller, CoordinationCommand::Renew { lock, token }, None).await.map(drop)
+    propose(caller, CoordinationCommand::Renew { lock, token }, None).await?;
+    Ok(())
 }
 
 pub(crate) async fn release(caller: &Caller, request: ReleaseLease) -> ApiResult<()> {
     let ReleaseLease { lock, token, key } = request;
-    propose(caller, CoordinationCommand::Release { lock, token }, key).await.map(drop)
+    propose(caller, CoordinationCommand::Release { lock, token }, key).await?;
+    Ok(())
 }
 
 pub(crate) async fn revoke(control: &Control, request: RevokeLease) -> ApiResult<()> {
     let RevokeLease { lock, token } = request;
-    propose(&control.caller, CoordinationCommand::Revoke { lock, token }, None).await.map(drop)
+    propose(&control.caller, CoordinationCommand::Revoke { lock, token }, None).await?;
+    Ok(())
 }
 
 pub(crate) async fn watch_lease(caller: &Caller, request: WatchLease) -> ApiResult<LockRead> {
     let WatchLease { lock, known: known_token, wait_ms } = request;
     let wait = check_wait(wait_ms)?;
+
     let (state, index) = caller.primitives.consensus.watch_lock(&lock, known_token, wait).await?;
-    Ok(LockRead { found: state.map(|lock_state| LockView::new(&lock, &lock_state)), index })
+    let found = state.map(|state| LockView::new(&lock, &state));
+    Ok(LockRead { found, index })
 }

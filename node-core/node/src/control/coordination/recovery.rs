@@ -1,4 +1,8 @@
 //! Forced recovery of the Raft group after the permanent loss of a majority.
+//!
+//! A recovery replaces the group with a new one, which has the next *generation* number. If the
+//! Raft store is damaged, it can be *quarantined* instead: renamed, so that an empty store takes
+//! its place.
 
 use covey_node_logic::Command;
 use covey_raft::{NewGeneration, RecoveryError, RecoveryPreview};
@@ -21,6 +25,7 @@ pub struct Recovered {
     pub revision: u64,
 }
 
+/// Previews a recovery, without changing anything.
 pub(crate) async fn recovery(control: &Control, _: GetRecovery) -> ApiResult<RecoveryPreview> {
     let group = control.node.parts.consensus.group().ok_or(RecoveryError::Outside)?;
     Ok(group.recovery().await?)
@@ -37,8 +42,9 @@ pub(crate) async fn quarantine(
     _: QuarantineGroup,
 ) -> ApiResult<GroupQuarantined> {
     let consensus = &control.node.parts.consensus;
-    let NewGeneration { quarantined: path, generation } = consensus.quarantine_store().await?;
+    let NewGeneration { quarantined, generation } = consensus.quarantine_store().await?;
+
+    // The new store is empty, so its generation begins without any changes.
     control.execute(Command::BeginGeneration { generation, revision: 0 }).await?;
-    let path = path.display().to_string();
-    Ok(GroupQuarantined { path })
+    Ok(GroupQuarantined { path: quarantined.display().to_string() })
 }

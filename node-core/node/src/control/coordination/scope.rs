@@ -1,4 +1,8 @@
 //! Selects the scope of a counter or variable.
+//!
+//! The scope says how a value is replicated: by consensus (`cluster`), as a CRDT on all nodes
+//! (`global`), or not at all (`local`). A request may omit the scope unless the name exists in
+//! several scopes.
 
 use covey_cluster_logic::coordination::CoordinationError;
 use covey_node_logic::crdt::CrdtScope;
@@ -29,12 +33,12 @@ pub(super) async fn resolve_path(
     if kind == ScopedValueKind::Counter && requested_scope == Some(ReplicationScope::Local) {
         return Err(ErrorCode::bad_value("scope", ReplicationScope::Local.to_string()).into());
     }
+
     let existing_scopes = caller.primitives.scopes(kind, name.clone()).await?;
     let scope = match (requested_scope, existing_scopes.as_slice()) {
-        (Some(requested_scope), []) => requested_scope,
-        (Some(requested_scope), existing_scopes) if existing_scopes.contains(&requested_scope) => {
-            requested_scope
-        }
+        (Some(requested), []) => requested,
+        (Some(requested), existing) if existing.contains(&requested) => requested,
+        // The request must not create a second value of the same name in another scope.
         (Some(_), [scope, ..]) => {
             return Err(CoordinationError::OtherScope { name: name.clone(), scope: *scope }.into());
         }
@@ -42,6 +46,7 @@ pub(super) async fn resolve_path(
         (None, [scope]) => *scope,
         (None, _) => return Err(CoordinationError::Ambiguous { name: name.clone() }.into()),
     };
+
     Ok(match scope {
         ReplicationScope::Cluster => AccessPath::Consensus,
         ReplicationScope::Global => AccessPath::Crdt(CrdtScope::Global),
@@ -55,11 +60,14 @@ pub(super) fn reject_consensus_options(
     fence: Option<&Fence>,
     key: Option<&String>,
 ) -> ApiResult<()> {
-    match (fence, key) {
-        (Some(_), _) => Err(needs_consensus(scope, "a fence")),
-        (None, Some(_)) => Err(needs_consensus(scope, "a key")),
-        (None, None) => Ok(()),
+    if fence.is_some() {
+        return Err(needs_consensus(scope, "a fence"));
     }
+    if key.is_some() {
+        return Err(needs_consensus(scope, "a key"));
+    }
+
+    Ok(())
 }
 
 /// Returns the error for a request that requires consensus in a scope without consensus.

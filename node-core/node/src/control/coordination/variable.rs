@@ -1,4 +1,8 @@
 //! Commands about variables.
+//!
+//! A variable with scope `cluster` lives in the Raft state machine. In the scopes `global` and
+//! `local` it is a CRDT, which stays writable without a quorum, but supports no fences, idempotency
+//! keys or watching. Each command first finds out which kind it has.
 
 use std::collections::BTreeSet;
 
@@ -143,44 +147,51 @@ pub struct RemoveVariable {
 pub(crate) async fn register(caller: &Caller, request: RegisterVariable) -> ApiResult<VariableSet> {
     let RegisterVariable { variable, value, scope, strategy, rule, writers, key } = request;
     let terms = VariableTerms { rule, writers };
+
     match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
         AccessPath::Consensus => {
             check_strategy(strategy, &[MergeStrategy::Consensus])?;
-            to_variable_set(
-                &propose(caller, CoordinationCommand::Register { variable, value, terms }, key)
-                    .await?,
-            )
+
+            let command = CoordinationCommand::Register { variable, value, terms };
+            let response = propose(caller, command, key).await?;
+            to_variable_set(&response)
         }
         AccessPath::Crdt(crdt_scope) => {
             scope::reject_consensus_options(crdt_scope, None, key.as_ref())?;
             match crdt_scope {
+                // Only this node writes a local variable, so there is nothing to merge.
                 CrdtScope::Local => check_strategy(strategy, &[])?,
                 CrdtScope::Global => check_strategy(strategy, &MergeStrategy::MERGING)?,
             }
+
             let merge = MergeTerms { terms, strategy: strategy.unwrap_or_default() };
-            write_crdt(caller, variable, crdt_scope, VariableCommand::Register { value, merge })
-                .await
+            let command = VariableCommand::Register { value, merge };
+            write_crdt(caller, variable, crdt_scope, command).await
         }
     }
 }
 
 pub(crate) async fn set(caller: &Caller, request: SetVariable) -> ApiResult<VariableSet> {
     let SetVariable { variable, scope, value, expected, fence, key } = request;
+
     match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
         AccessPath::Consensus => {
             let command = fenced(fence, CoordinationCommand::Write { variable, value, expected });
-            to_variable_set(&propose(caller, command, key).await?)
+            let response = propose(caller, command, key).await?;
+            to_variable_set(&response)
         }
         AccessPath::Crdt(crdt_scope) => {
             scope::reject_consensus_options(crdt_scope, fence.as_ref(), key.as_ref())?;
-            write_crdt(caller, variable, crdt_scope, VariableCommand::Write { value, expected })
-                .await
+
+            let command = VariableCommand::Write { value, expected };
+            write_crdt(caller, variable, crdt_scope, command).await
         }
     }
 }
 
 pub(crate) async fn variable(caller: &Caller, request: ReadVariable) -> ApiResult<VariableRead> {
     let ReadVariable { variable, scope, stale } = request;
+
     match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
         AccessPath::Consensus => {
             let consensus = &caller.primitives.consensus;
@@ -201,46 +212,53 @@ pub(crate) async fn watch_variable(
 ) -> ApiResult<VariableChanges> {
     let WatchVariable { variable, scope, known: known_version, wait_ms } = request;
     let wait = check_wait(Some(wait_ms))?;
+
     // Watching needs consensus, because CRDT writes have no total order.
-    if let AccessPath::Crdt(crdt_scope) =
-        scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await?
-    {
+    let path = scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await?;
+    if let AccessPath::Crdt(crdt_scope) = path {
         return Err(scope::needs_consensus(crdt_scope, "an order of writes"));
     }
-    let changes =
-        caller.primitives.consensus.watch_variable(&variable, known_version, wait).await?;
-    let (writes, is_complete) =
-        changes.map_or((Vec::new(), true), |changes| (changes.writes, changes.is_complete));
+
+    let consensus = &caller.primitives.consensus;
+    let Some(changes) = consensus.watch_variable(&variable, known_version, wait).await? else {
+        return Ok(VariableChanges { writes: Vec::new(), complete: true });
+    };
+
     Ok(VariableChanges {
-        writes: writes.iter().map(WrittenView::new).collect(),
-        complete: is_complete,
+        writes: changes.writes.iter().map(WrittenView::new).collect(),
+        complete: changes.is_complete,
     })
 }
 
 pub(crate) async fn remove(caller: &Caller, request: RemoveVariable) -> ApiResult<()> {
     let RemoveVariable { variable, scope, expected, key } = request;
+
     match scope::resolve_path(caller, ScopedValueKind::Variable, &variable, scope).await? {
         AccessPath::Consensus => {
-            propose(caller, CoordinationCommand::Erase { variable, expected }, key).await.map(drop)
+            propose(caller, CoordinationCommand::Erase { variable, expected }, key).await?;
+            Ok(())
         }
         AccessPath::Crdt(crdt_scope) => {
             scope::reject_consensus_options(crdt_scope, None, key.as_ref())?;
-            let command = VariableCommand::Erase { expected };
-            let command = CrdtCommand::Variable { variable, reach: crdt_scope, command };
+
+            let erase = VariableCommand::Erase { expected };
+            let command = CrdtCommand::Variable { variable, reach: crdt_scope, command: erase };
             caller.primitives.change(command).await?;
             Ok(())
         }
     }
 }
 
+/// Applies a write to this node's replica of a CRDT variable, and returns the new version.
 async fn write_crdt(
     caller: &Caller,
     variable: Name,
     scope: CrdtScope,
     command: VariableCommand,
 ) -> ApiResult<VariableSet> {
-    let command = CrdtCommand::Variable { variable, reach: scope, command };
-    let outcome = caller.primitives.change(command).await?;
+    let change = CrdtCommand::Variable { variable, reach: scope, command };
+    let outcome = caller.primitives.change(change).await?;
+
     let CrdtOutcome::Wrote { version } = outcome else { return Err(unexpected(&outcome)) };
     Ok(VariableSet { version })
 }
@@ -254,7 +272,7 @@ fn check_strategy(
         Some(strategy) if !supported_strategies.contains(&strategy) => {
             Err(ErrorCode::bad_value("strategy", strategy.to_string()).into())
         }
-        Some(_) | None => Ok(()),
+        _ => Ok(()),
     }
 }
 

@@ -1,4 +1,6 @@
-//! Command that lists a folder of this computer, for a panel without the dialogs of the system.
+//! Command that lists a folder of this computer.
+//!
+//! The panel uses it to let a person pick a folder where it cannot open the system's file dialog.
 
 use std::{fs, io, path::Path};
 
@@ -52,30 +54,37 @@ pub(in crate::control) async fn list_folder(
     request: ListFolder,
 ) -> ApiResult<FolderListing> {
     let folder = local_folder(&request.folder)?;
-    let read = move || {
+
+    let listing = spawn_blocking(move || {
         read_folder(&folder, MAX_ENTRIES).map_err(|error| unusable_folder(&folder, error.kind()))
-    };
-    let listing = spawn_blocking(read)
-        .await
-        .map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
+    })
+    .await
+    .map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
     Ok(listing?)
 }
 
+/// Lists up to `limit` entries of `folder`, with the subfolders first.
 fn read_folder(folder: &Path, limit: usize) -> io::Result<FolderListing> {
     let mut entries = Vec::new();
     let mut scanned = 0;
     for entry in fs::read_dir(folder)?.take(MAX_SCANNED_ENTRIES) {
         let entry = entry?;
         scanned += 1;
+
+        // JSON cannot carry a name that is not UTF-8, so such an entry is left out.
         let path = entry.path();
-        if let (Ok(name), Some(text)) = (entry.file_name().into_string(), path.to_str()) {
+        if let Ok(name) = entry.file_name().into_string()
+            && let Some(text) = path.to_str()
+        {
             entries.push(FolderEntry { name, path: text.to_owned(), is_folder: path.is_dir() });
         }
     }
+
     entries.sort_by_cached_key(|entry| (!entry.is_folder, entry.name.to_lowercase()));
     entries.truncate(limit);
+
     Ok(FolderListing {
-        // The path of the components has no separator at the end.
+        // Going through the components removes a trailing separator.
         folder: folder.components().as_path().display().to_string(),
         parent: folder.parent().map(|parent| parent.display().to_string()),
         incomplete: entries.len() < scanned,

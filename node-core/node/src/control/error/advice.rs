@@ -1,4 +1,7 @@
 //! Remedies for rejected proposals and for failed wake-up signals.
+//!
+//! Each function returns the last sentence of an `ApiError`, which tells a person what to do next.
+//! The matches are exhaustive, so that a new kind of error cannot be left without advice.
 
 use covey_cluster_logic::{
     call_limits::{GuardError, Shortage},
@@ -16,15 +19,16 @@ use crate::serve::wake_on_lan::WakeError;
 
 /// Returns the remedy for an error of the ledger, an auction or a reservation.
 pub(super) fn market(error: &market::EconomicsError) -> &'static str {
+    match error {
+        market::EconomicsError::Ledger(error) => ledger_remedy(error),
+        market::EconomicsError::Auction(error) => auction_remedy(error),
+        market::EconomicsError::Reservation(error) => reservation_remedy(error),
+    }
+}
+
+fn auction_remedy(error: &auction::AuctionError) -> &'static str {
     use auction::AuctionError as Auction;
-    let error = match error {
-        market::EconomicsError::Ledger(error)
-        | market::EconomicsError::Auction(Auction::Ledger(error)) => {
-            return ledger_remedy(error);
-        }
-        market::EconomicsError::Auction(error) => error,
-        market::EconomicsError::Reservation(error) => return reservation_remedy(error),
-    };
+
     match error {
         Auction::Ledger(error) => ledger_remedy(error),
         Auction::UnknownAuction { .. } | Auction::WrongPhase { .. } => {
@@ -72,6 +76,7 @@ fn reservation_remedy(error: &ReservationError) -> &'static str {
 
 fn ledger_remedy(error: &ledger::LedgerError) -> &'static str {
     use ledger::LedgerError as Ledger;
+
     match error {
         Ledger::ZeroAmount
         | Ledger::ExceedsHold { .. }

@@ -1,4 +1,7 @@
 //! Conversions of errors to the causes that commands return.
+//!
+//! These conversions let a handler use `?` on the errors of the lower layers. Most variants map
+//! directly to an `ErrorCode`. A variant that wraps another error uses that error's conversion.
 
 use std::io;
 
@@ -60,7 +63,7 @@ causes! {
 
 impl From<CommandError> for ApiError {
     fn from(error: CommandError) -> Self {
-        match error {
+        let cause = match error {
             CommandError::Forbidden { required_role } => ErrorCode::Forbidden { required_role },
             CommandError::Succession(error) => {
                 ErrorCode::SuccessionRejected { reason: error.to_string() }
@@ -96,14 +99,15 @@ impl From<CommandError> for ApiError {
             CommandError::Unconfirmed { first, count } => ErrorCode::Unconfirmed { first, count },
             CommandError::EventsMissing => ErrorCode::Unavailable { reason: error.to_string() },
             CommandError::ReadOnly { reason } => ErrorCode::ReadOnly { reason },
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
 impl From<NameError> for ApiError {
     fn from(error: NameError) -> Self {
-        match error {
+        let cause = match error {
             NameError::Conflict { name, revision } => {
                 ErrorCode::RevisionConflict { name, revision }
             }
@@ -118,8 +122,9 @@ impl From<NameError> for ApiError {
             NameError::Unknown => ErrorCode::NoAnswer,
             NameError::Query(error) => ErrorCode::BadQuery { reason: error.to_string() },
             NameError::Metadata(error) => ErrorCode::BadMetadata { reason: error.to_string() },
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
@@ -136,15 +141,16 @@ impl From<ReplayError> for ApiError {
 
 impl From<LocalSettingsError> for ApiError {
     fn from(error: LocalSettingsError) -> Self {
-        match error {
+        let cause = match error {
             LocalSettingsError::Refused(reason) => return reason.into(),
             LocalSettingsError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() },
             LocalSettingsError::Entropy(_) => ErrorCode::Unavailable { reason: error.to_string() },
             LocalSettingsError::KeyReused { key } => {
                 ErrorCode::KeyReused { key: Some(key.as_str().to_owned()), name: None }
             }
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
@@ -160,7 +166,7 @@ impl From<ChangeError> for ApiError {
 
 impl From<ProposeError> for ApiError {
     fn from(error: ProposeError) -> Self {
-        match error {
+        let cause = match error {
             ProposeError::Refused(error) => return error.into(),
             ProposeError::NoQuorum { have, need } => ErrorCode::NoQuorum { have, need },
             ProposeError::NoLeader => ErrorCode::NoLeader,
@@ -168,14 +174,15 @@ impl From<ProposeError> for ApiError {
             ProposeError::Unknown => ErrorCode::NoAnswer,
             ProposeError::Stopped { reason } => ErrorCode::ReadOnly { reason },
             ProposeError::TooLarge { max, .. } => ErrorCode::RequestTooLarge { max },
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
 impl From<ApplyError> for ApiError {
     fn from(error: ApplyError) -> Self {
-        match error {
+        let cause = match error {
             ApplyError::Coordination(error) => return error.into(),
             ApplyError::Economics(error) => return error.into(),
             ApplyError::Questions(error) => return error.into(),
@@ -201,8 +208,9 @@ impl From<ApplyError> for ApiError {
             }
             // The client of an abandoned proposal has stopped waiting.
             ApplyError::Abandoned => ErrorCode::NoAnswer,
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
@@ -218,27 +226,29 @@ impl From<MarketError> for ApiError {
 
 impl From<RecoveryError> for ApiError {
     fn from(error: RecoveryError) -> Self {
-        match error {
+        let cause = match error {
             RecoveryError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
             RecoveryError::Store(error) => generation_error(&error),
             RecoveryError::HasQuorum | RecoveryError::Outside | RecoveryError::LongerLog { .. } => {
                 ErrorCode::RecoveryImpossible { reason: error.to_string() }
             }
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
 impl From<QuarantineError> for ApiError {
     fn from(error: QuarantineError) -> Self {
-        match error {
+        let cause = match error {
             QuarantineError::Forbidden => ErrorCode::Forbidden { required_role: Role::Admin },
             QuarantineError::NotDamaged => {
                 ErrorCode::RecoveryImpossible { reason: error.to_string() }
             }
             QuarantineError::Store(error) => generation_error(&error),
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
@@ -264,7 +274,7 @@ impl From<AskError> for ApiError {
 
 impl From<AgentCallError> for ApiError {
     fn from(error: AgentCallError) -> Self {
-        match error {
+        let cause = match error {
             AgentCallError::Unknown { name } => ErrorCode::UnknownAgent { name },
             AgentCallError::Stopped { name } | AgentCallError::Unreachable { name, node: None } => {
                 ErrorCode::NotRunning { name }
@@ -285,7 +295,7 @@ impl From<AgentCallError> for ApiError {
             AgentCallError::Agent { code, message, data } => ErrorCode::AgentError {
                 rpc_code: code,
                 message,
-                data: serde_json::from_slice(&data).ok().flatten(),
+                data: serde_json::from_slice(&data).unwrap_or(None),
             },
             AgentCallError::NotJson | AgentCallError::BadKey => {
                 ErrorCode::BadArguments { reason: error.to_string() }
@@ -294,8 +304,9 @@ impl From<AgentCallError> for ApiError {
                 ErrorCode::KeyReused { key: None, name: Some(name) }
             }
             AgentCallError::NodeStopped => ErrorCode::Stopping,
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
@@ -313,7 +324,7 @@ impl From<SendMessageError> for ApiError {
 
 impl From<DialAddressError> for ApiError {
     fn from(error: DialAddressError) -> Self {
-        match error {
+        let cause = match error {
             DialAddressError::BadAddress(value) | DialAddressError::BadName(value) => {
                 ErrorCode::bad_value("address", value)
             }
@@ -323,8 +334,9 @@ impl From<DialAddressError> for ApiError {
             | DialAddressError::NotCovey
             | DialAddressError::Itself => ErrorCode::DialFailed { reason: error.to_string() },
             DialAddressError::Stopped => ErrorCode::Stopping,
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 
@@ -343,7 +355,7 @@ impl From<ContentFetchError> for ApiError {
 impl From<ContentError> for ApiError {
     fn from(error: ContentError) -> Self {
         let reason = error.to_string();
-        match error {
+        let cause = match error {
             ContentError::Corrupt(_)
             | ContentError::Path { .. }
             | ContentError::NoFile { .. }
@@ -355,8 +367,9 @@ impl From<ContentError> for ApiError {
             ContentError::NoSpace { .. } | ContentError::Missing(_) | ContentError::Io(_) => {
                 ErrorCode::Unavailable { reason }
             }
-        }
-        .into()
+        };
+
+        cause.into()
     }
 }
 

@@ -1,4 +1,7 @@
 //! Causes, effects and remedies for the errors of operations.
+//!
+//! Operations are the procedures of several steps in `crate::operations`: backing up and restoring
+//! data, applying an import plan, and retiring a member.
 
 use super::{ApiError, ErrorCode};
 use crate::operations::{
@@ -10,15 +13,12 @@ use crate::operations::{
 impl BackupError {
     /// Returns the sentence on the effect of the error.
     pub(super) fn effect(&self) -> &'static str {
-        if matches!(self, Self::StaleExport { .. }) {
-            "The newest snapshot was exported."
-        } else if matches!(self, Self::Unconfirmed { .. }) {
-            "The outcome is unknown."
-        } else if matches!(self, Self::NotReplaced { .. }) {
+        match self {
+            Self::StaleExport { .. } => "The newest snapshot was exported.",
+            Self::Unconfirmed { .. } => "The outcome is unknown.",
             // Original folders stay partly written if another program interferes.
-            "No file was lost."
-        } else {
-            "Nothing was changed."
+            Self::NotReplaced { .. } => "No file was lost.",
+            _ => "Nothing was changed.",
         }
     }
 

@@ -1,4 +1,9 @@
-//! Reads stored events: conversion of queries, and commands that combine several reads.
+//! Reads events from this node's database.
+//!
+//! A client follows the events by long polling. Each reply carries a *position*, which says how far
+//! the client has read, and from which its next request continues on any node.
+
+use std::str::FromStr;
 
 use covey_database::{Edge, FollowPage, FollowPosition, Store};
 use covey_types::DurationExt as _;
@@ -10,26 +15,29 @@ use crate::control::{ApiResult, Control, ErrorCode, GetEventStatistics, dispatch
 impl EventQuery {
     /// Converts the query for the store.
     pub(super) fn into_store_query(self) -> ApiResult<covey_database::StoreEventQuery> {
-        let Self { kinds, origin, name, correlation, parent, text, since, until, .. } = self;
-        let cursor = |field: &str, text: Option<String>| {
-            let parse = |text: String| text.parse().map_err(|_| ErrorCode::bad_value(field, text));
-            text.map(parse).transpose()
-        };
         Ok(covey_database::StoreEventQuery {
-            kinds: kinds.into_iter().flatten().collect(),
-            origin,
-            agent: name,
-            correlation,
-            parent,
-            text,
-            since,
-            until,
+            kinds: self.kinds.unwrap_or_default().into_iter().collect(),
+            origin: self.origin,
+            agent: self.name,
+            correlation: self.correlation,
+            parent: self.parent,
+            text: self.text,
+            since: self.since,
+            until: self.until,
             order: self.order.unwrap_or_default(),
-            before: cursor("before", self.before)?,
-            after: cursor("after", self.after)?,
+            before: parse_cursor("before", self.before)?,
+            after: parse_cursor("after", self.after)?,
             limit: self.limit.unwrap_or(Self::DEFAULT_LIMIT),
         })
     }
+}
+
+/// Parses the page cursor in the argument `field`, if the query has one.
+fn parse_cursor<T: FromStr>(field: &str, text: Option<String>) -> ApiResult<Option<T>> {
+    let Some(text) = text else { return Ok(None) };
+
+    let cursor = text.parse::<T>().map_err(|_| ErrorCode::bad_value(field, text))?;
+    Ok(Some(cursor))
 }
 
 /// Returns the events after a position; waits if there are none.
@@ -38,10 +46,13 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
     let wait = wait_time("wait_ms", request.wait_ms.into(), FollowEvents::MAX_WAIT)?;
     let store = &control.caller.store;
     let limit = request.limit.unwrap_or(EventQuery::DEFAULT_LIMIT);
+
     let position = resolve_position(store, &request.position).await?;
     if request.position == FollowEvents::NEWEST {
+        // The client only asks for a position to start from.
         return Ok(EventsFollowed { position: position.to_string(), ..EventsFollowed::default() });
     }
+
     let deadline = Instant::now() + wait;
     let mut new_events = store.subscribe_events();
     loop {
@@ -52,10 +63,11 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
         if !batch.events.is_empty() || !batch.gaps.is_empty() {
             return Ok(followed_view(batch));
         }
+
         match timeout_at(deadline, new_events.changed()).await {
             Ok(Ok(())) => {}
             Ok(Err(_store_closed)) => return Err(ErrorCode::Stopping.into()),
-            Err(_) => return Ok(followed_view(batch)),
+            Err(_timed_out) => return Ok(followed_view(batch)),
         }
     }
 }
@@ -81,14 +93,17 @@ pub(crate) async fn statistics(
     _: GetEventStatistics,
 ) -> ApiResult<EventStatistics> {
     let statistics = control.caller.store.event_statistics().await?;
-    let read_lags = |node: &covey_node_logic::Node| (node.event_lags(), node.retention());
-    let (lags, retention) = control.node.read(read_lags).await?;
+    let (lags, retention) = control.node.read(|node| (node.event_lags(), node.retention())).await?;
+
+    // `first` and `last` are inclusive sequence numbers.
+    let events = statistics
+        .origins
+        .iter()
+        .map(|origin| (origin.last + 1).saturating_sub(origin.first))
+        .sum();
+
     Ok(EventStatistics {
-        events: statistics
-            .origins
-            .iter()
-            .map(|origin| (origin.last + 1).saturating_sub(origin.first))
-            .sum(),
+        events,
         bytes: statistics.bytes,
         file_bytes: statistics.file_bytes,
         max_bytes: retention.bytes,

@@ -1,4 +1,7 @@
 //! Subscriptions of agents to events.
+//!
+//! A subscription starts a *feed*, which follows the stored events and sends each matching event
+//! to the agent as a notification. An agent has at most one feed.
 
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
@@ -45,18 +48,23 @@ pub(crate) async fn subscribe(
     request: SubscribeEvents,
 ) -> ApiResult<EventsSubscribed> {
     let kinds = request.kinds.unwrap_or_default();
-    kinds.iter().try_for_each(|kind| check_kind(kind))?;
+    for kind in &kinds {
+        check_kind(kind)?;
+    }
+
     let agent = caller.local_agent(request.agent)?;
     let store = caller.store.clone();
     let host = caller.messages().host().clone();
-    let position = request.position.as_deref().unwrap_or(FollowEvents::NEWEST);
-    let position = resolve_position(&store, position).await?;
+    let start = request.position.as_deref().unwrap_or(FollowEvents::NEWEST);
+    let position = resolve_position(&store, start).await?;
+
     let reply = EventsSubscribed { position: position.to_string() };
     caller.messages().event_feeds().start(EventFeed { store, host, agent, kinds }, position);
     Ok(reply)
 }
 
 pub(crate) async fn unsubscribe(caller: &Caller, request: UnsubscribeEvents) -> ApiResult<()> {
-    caller.messages().event_feeds().stop(&caller.local_agent(request.agent)?.name);
+    let agent = caller.local_agent(request.agent)?;
+    caller.messages().event_feeds().stop(&agent.name);
     Ok(())
 }

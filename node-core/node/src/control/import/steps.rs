@@ -1,4 +1,7 @@
-//! Commands by which the steps of a plan are taken.
+//! Takes the steps of an import plan by calling the ordinary command handlers.
+//!
+//! `operations::apply` decides on the steps, but belongs to a lower layer that cannot import the
+//! handlers. It reaches them through the trait `StepCommands`, which `Control` implements here.
 
 use covey_import::ImportedSchedule;
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec};
@@ -68,5 +71,10 @@ impl StepCommands for Control {
 
 /// Drops the reply of a command, and reduces its error to the sentence on the cause.
 fn step<'a, T>(command: impl Future<Output = ApiResult<T>> + Send + 'a) -> StepFuture<'a> {
-    Box::pin(async move { command.await.map(drop).map_err(|error| error.why.into_string()) })
+    Box::pin(async move {
+        match command.await {
+            Ok(_) => Ok(()),
+            Err(error) => Err(error.why.into_string()),
+        }
+    })
 }

@@ -1,9 +1,14 @@
 //! Commands about auctions.
+//!
+//! Auctions are part of the replicated cluster state, so most handlers propose one command to the
+//! Raft log. A sealed bid takes two steps. The bidder first publishes a *commitment*, which is a
+//! hash over the amount and a random nonce. When the bidding has ended, the bidder reveals the
+//! *opening*: the amount and the nonce themselves.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::market::{
-    Economics, EconomicsError, EconomicsResponse,
+    EconomicsError, EconomicsResponse,
     auction::{
         AuctionCommand, AuctionError, AuctionKindView, AuctionOffer, AuctionPhase,
         AuctionQualification, AuctionResponse, AuctionTerms, AuctionView, OfferTaken, commitment,
@@ -169,16 +174,24 @@ pub struct GetAuction {
 }
 
 pub(crate) async fn create(caller: &Caller, request: CreateAuction) -> ApiResult<AuctionOpened> {
-    let CreateAuction { kind, lot, duration_ms, options, capability, bidders, solicit, .. } =
-        request;
-    let duration = Duration::from_millis(duration_ms);
-    let qualification = AuctionQualification { capability, bidders };
-    let terms = AuctionTerms { kind, lot, duration, options, qualification, solicits: solicit };
+    let terms = AuctionTerms {
+        kind: request.kind,
+        lot: request.lot,
+        duration: Duration::from_millis(request.duration_ms),
+        options: request.options,
+        qualification: AuctionQualification {
+            capability: request.capability,
+            bidders: request.bidders,
+        },
+        solicits: request.solicit,
+    };
+
     let command = AuctionCommand::Create { seller: caller.party.party(), terms };
     let response = caller.market.propose(command, key(request.key)?).await?;
     let EconomicsResponse::Auction(AuctionResponse::Opened { auction }) = response else {
         return Err(unexpected(&response));
     };
+
     Ok(AuctionOpened { auction })
 }
 
@@ -202,15 +215,18 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
         let reason = "an agent reveals its bids itself, and sends no `opening`".to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
+
     let bid_commitment = parse_hex("commitment", &request.commitment)?;
     if let Some(BidOpening { amount, nonce }) = &opening {
         // A bid that cannot be revealed would cost the bidder the deposit.
         let account = Account::Owner(caller.market.node());
-        if commitment(auction, &account, *amount, &parse_hex("nonce", nonce)?) != bid_commitment {
+        let nonce = parse_hex("nonce", nonce)?;
+        if commitment(auction, &account, *amount, &nonce) != bid_commitment {
             let reason = "the opening does not match the commitment".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         }
     }
+
     let key = key(request.key)?;
     let outcome =
         caller.market.commit(&caller.party, auction, bid_commitment, opening, key).await?;
@@ -223,6 +239,7 @@ pub(crate) async fn reveal(caller: &Caller, request: RevealBid) -> ApiResult<Bid
     offer(caller, &caller.party, auction, AuctionOffer::Reveal { amount, nonce }, key).await
 }
 
+/// Submits an offer of `party`: a bid, the acceptance of a price, or the opening of a sealed bid.
 async fn offer(
     caller: &Caller,
     party: &TradingParty,
@@ -230,7 +247,8 @@ async fn offer(
     offer: AuctionOffer,
     key_text: Option<String>,
 ) -> ApiResult<BidTaken> {
-    Ok(BidTaken { outcome: caller.market.offer(party, auction, offer, key(key_text)?).await? })
+    let outcome = caller.market.offer(party, auction, offer, key(key_text)?).await?;
+    Ok(BidTaken { outcome })
 }
 
 /// Returns the party that bids: the caller, or an agent that the user of this node started.
@@ -240,6 +258,8 @@ async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty>
         caller.acting_name(agent)?;
         return Ok(caller.party.clone());
     }
+
+    // The user bids with the credits of an agent, which only the agent's owner may do.
     let agent = caller.local_agent(agent)?;
     let name = agent.name.clone();
     let owner = caller.read(move |node| node.agent_owner(&name)).await?;
@@ -248,18 +268,21 @@ async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty>
             format!("the credits of {} belong to the user of another computer", agent.name);
         return Err(ErrorCode::BadArguments { reason }.into());
     }
+
     Ok(TradingParty::Agent(agent))
 }
 
 pub(crate) async fn close(caller: &Caller, request: CloseAuction) -> ApiResult<AuctionPhaseNow> {
     let command = AuctionCommand::Close { auction: request.auction, seller: caller.party.party() };
-    to_phase_reply(&caller.market.propose(command, None).await?)
+    let response = caller.market.propose(command, None).await?;
+    to_phase_reply(&response)
 }
 
 pub(crate) async fn cancel(caller: &Caller, request: CancelAuction) -> ApiResult<AuctionPhaseNow> {
     let CancelAuction { auction, reason } = request;
     let command = AuctionCommand::Cancel { auction, seller: caller.party.party(), reason };
-    to_phase_reply(&caller.market.propose(command, None).await?)
+    let response = caller.market.propose(command, None).await?;
+    to_phase_reply(&response)
 }
 
 pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Vec<AuctionView>> {
@@ -267,20 +290,27 @@ pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Ve
     const DEFAULT_CLOSED: u32 = 50;
 
     let limit = usize::try_from(request.limit.unwrap_or(DEFAULT_CLOSED)).unwrap_or(usize::MAX);
-    let read_views = |economics: &Economics, clock| {
-        let auctions = economics.auctions();
-        let entries = auctions.open().rev().chain(auctions.closed().rev().take(limit));
-        entries.map(|(number, auction)| auction.view(number, clock, false)).collect()
-    };
-    Ok(caller.market.read(freshness(request.stale), read_views).await?)
+
+    let views = caller
+        .market
+        .read(freshness(request.stale), |economics, clock| {
+            let open = economics.auctions().open().rev();
+            let closed = economics.auctions().closed().rev().take(limit);
+            open.chain(closed).map(|(number, auction)| auction.view(number, clock, false)).collect()
+        })
+        .await?;
+    Ok(views)
 }
 
 pub(crate) async fn get(caller: &Caller, request: GetAuction) -> ApiResult<AuctionView> {
     let GetAuction { auction, stale } = request;
-    let read_view = |economics: &Economics, clock| {
-        economics.auctions().get(auction).map(|entry| entry.view(auction, clock, true))
-    };
-    let view = caller.market.read(freshness(stale), read_view).await?;
+    let view = caller
+        .market
+        .read(freshness(stale), |economics, clock| {
+            economics.auctions().get(auction).map(|entry| entry.view(auction, clock, true))
+        })
+        .await?;
+
     view.ok_or_else(|| EconomicsError::from(AuctionError::UnknownAuction { auction }).into())
 }
 

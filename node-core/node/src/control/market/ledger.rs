@@ -1,15 +1,16 @@
 //! Commands about credits.
+//!
+//! Credits are the cluster's unit of account, and are not money. The ledger is part of the
+//! replicated cluster state, and records each movement between accounts as a *posting*. A *hold*
+//! sets credits aside for a beneficiary, who can capture or release them until the hold expires.
 
 use std::time::Duration;
 
-use covey_cluster_logic::{
-    cluster_state::ClusterState,
-    market::{
-        Economics, EconomicsCommand, EconomicsResponse,
-        ledger::{
-            AccountView, CostView, CreditHoldView, LedgerAudit, LedgerCommand, LedgerResponse,
-            PostingView, Statement,
-        },
+use covey_cluster_logic::market::{
+    EconomicsCommand, EconomicsResponse,
+    ledger::{
+        AccountView, CostView, CreditHoldView, LedgerAudit, LedgerCommand, LedgerResponse,
+        PostingView, Statement,
     },
 };
 use covey_os::clock;
@@ -97,7 +98,7 @@ pub struct CreditsHeld {
     pub hold: u64,
 }
 
-/// Captures credits of a hold in favour of the requesting party; the rest is returned.
+/// Takes credits from a hold whose beneficiary is the requesting party; the rest is returned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -109,7 +110,7 @@ pub struct CaptureHold {
     pub key: Option<String>,
 }
 
-/// Releases a hold in favour of the requesting party: the credits are returned.
+/// Gives up a hold whose beneficiary is the requesting party; the credits are returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseHold {
@@ -152,16 +153,24 @@ pub(crate) async fn accounts(
     control: &Control,
     request: ListAccounts,
 ) -> ApiResult<Vec<AccountView>> {
-    let read_accounts = |economics: &Economics, _| economics.ledger().account_views();
-    Ok(control.caller.market.read(freshness(request.stale), read_accounts).await?)
+    let market = &control.caller.market;
+    let accounts = market
+        .read(freshness(request.stale), |economics, _| economics.ledger().account_views())
+        .await?;
+    Ok(accounts)
 }
 
 pub(crate) async fn statement(caller: &Caller, request: GetStatement) -> ApiResult<Statement> {
     let GetStatement { account, limit, stale } = request;
     let limit = usize::try_from(limit.unwrap_or(100)).unwrap_or(usize::MAX);
-    let read_statement =
-        |economics: &Economics, clock| economics.ledger().statement(&account, limit, clock);
-    Ok(caller.market.read(freshness(stale), read_statement).await?)
+
+    let market = &caller.market;
+    let statement = market
+        .read(freshness(stale), |economics, clock| {
+            economics.ledger().statement(&account, limit, clock)
+        })
+        .await?;
+    Ok(statement)
 }
 
 pub(crate) async fn issue(control: &Control, request: IssueCredits) -> ApiResult<PostingMade> {
@@ -180,10 +189,12 @@ pub(crate) async fn hold(caller: &Caller, request: HoldCredits) -> ApiResult<Cre
     let from = caller.party.party();
     let span = Duration::from_millis(duration_ms);
     let command = LedgerCommand::Hold { from, to, amount, span };
+
     let response = caller.market.propose(command, key(key_text)?).await?;
     let EconomicsResponse::Ledger(LedgerResponse::Held { hold, .. }) = response else {
         return Err(unexpected(&response));
     };
+
     Ok(CreditsHeld { hold })
 }
 
@@ -199,16 +210,17 @@ pub(crate) async fn release(caller: &Caller, request: ReleaseHold) -> ApiResult<
 }
 
 pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<CreditHoldView>> {
-    let read_holds = |economics: &Economics, clock| {
-        let holds = economics.ledger().holds();
-        holds.map(|(number, hold)| hold.view(number, clock)).collect()
-    };
-    Ok(control.caller.market.read(Freshness::Linearizable, read_holds).await?)
+    let market = &control.caller.market;
+    let holds = market
+        .read(Freshness::Linearizable, |economics, clock| {
+            economics.ledger().holds().map(|(number, hold)| hold.view(number, clock)).collect()
+        })
+        .await?;
+    Ok(holds)
 }
 
 pub(crate) async fn audit(control: &Control, _: AuditLedger) -> ApiResult<LedgerAudit> {
-    let audit = |state: &ClusterState, _| state.audit();
-    Ok(control.caller.market.read_all(Freshness::Linearizable, audit).await?)
+    Ok(control.caller.market.read_all(Freshness::Linearizable, |state, _| state.audit()).await?)
 }
 
 pub(crate) async fn export(
@@ -220,12 +232,20 @@ pub(crate) async fn export(
 
     let limit = request.limit.unwrap_or(1_000).min(MAX_POSTINGS);
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
-    let read_postings = |economics: &Economics, _| {
-        let postings =
-            economics.ledger().postings().filter(|posting| posting.number > request.after);
-        postings.take(limit).map(PostingView::from).collect()
-    };
-    Ok(control.caller.market.read(Freshness::Linearizable, read_postings).await?)
+
+    let market = &control.caller.market;
+    let postings = market
+        .read(Freshness::Linearizable, |economics, _| {
+            economics
+                .ledger()
+                .postings()
+                .filter(|posting| posting.number > request.after)
+                .take(limit)
+                .map(PostingView::from)
+                .collect()
+        })
+        .await?;
+    Ok(postings)
 }
 
 pub(crate) async fn costs(control: &Control, request: GetCosts) -> ApiResult<Vec<CostView>> {
@@ -233,10 +253,15 @@ pub(crate) async fn costs(control: &Control, request: GetCosts) -> ApiResult<Vec
 
     let span_ms = u64::from(request.span_s.unwrap_or(DAY_S)).saturating_mul(1_000);
     let since = Wall(clock::wall().0.saturating_sub(span_ms));
-    let read_costs = |economics: &Economics, _| economics.ledger().costs(since);
-    Ok(control.caller.market.read(freshness(request.stale), read_costs).await?)
+
+    let market = &control.caller.market;
+    let costs = market
+        .read(freshness(request.stale), |economics, _| economics.ledger().costs(since))
+        .await?;
+    Ok(costs)
 }
 
+/// Proposes a ledger command whose result is a single posting.
 async fn propose_posting(
     caller: &Caller,
     command: LedgerCommand,
@@ -246,6 +271,7 @@ async fn propose_posting(
     let EconomicsResponse::Ledger(LedgerResponse::Posted { posting }) = response else {
         return Err(unexpected(&response));
     };
+
     Ok(PostingMade { posting })
 }
 
@@ -262,13 +288,15 @@ pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId
 /// Returns `true` if `account` has credits, holds or auctions. Reads linearizably, and falls back
 /// to the local replica without a quorum.
 async fn has_stake(control: &Control, account: &Account) -> ApiResult<bool> {
+    let market = &control.caller.market;
     for freshness in [Freshness::Linearizable, Freshness::Stale] {
-        let read = |economics: &Economics, _| economics.has_stake(account);
-        match control.caller.market.read(freshness, read).await {
+        match market.read(freshness, |economics, _| economics.has_stake(account)).await {
+            Ok(has_stake) => return Ok(has_stake),
             Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) => {}
-            result => return Ok(result?),
+            Err(error) => return Err(error.into()),
         }
     }
+
     // A node outside any Raft group has no ledger.
     Ok(false)
 }

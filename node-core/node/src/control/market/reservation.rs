@@ -1,4 +1,8 @@
 //! Commands about reservations and allowances.
+//!
+//! A *reservation* sets a computer or a model aside for one user, its *holder*, for a span of time.
+//! It is free unless two users want the same time, in which case an auction decides. An *allowance*
+//! issues credits to a user at regular intervals, so that the user can bid in these auctions.
 
 use std::time::Duration;
 
@@ -26,7 +30,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub use crate::serve::reservations::format_local_time;
+pub use crate::serve::reservations::{format_local_time, local_zone};
 use crate::{
     control::{
         ApiResult, Control, ErrorCode,
@@ -62,8 +66,8 @@ pub struct Reserved {
     pub auctions: Vec<AuctionView>,
 }
 
-/// Gives up a reservation of this node's user, who gets half of the price of its rest back; or ends
-/// that of a computer that has left the cluster.
+/// Gives up a reservation of this node's user, who gets back half the price of the unused time.
+/// Also ends a reservation whose holder has left the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseReservation {
@@ -98,11 +102,14 @@ pub struct SetAllowance {
 
 pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Reserved> {
     let Reserve { target, start, length_ms, bid } = request;
-    let parse = |text: String| {
-        parse_start(&text, clock::wall(), local_zone())
-            .ok_or_else(|| ErrorCode::bad_value("start", &text))
+    let start = match start {
+        Some(text) => {
+            let time = parse_start(&text, clock::wall(), local_zone())
+                .ok_or_else(|| ErrorCode::bad_value("start", &text))?;
+            Some(time)
+        }
+        None => None,
     };
-    let start = start.map(parse).transpose()?;
 
     // A model is not checked: it may be on a computer that is off now.
     let members = control.caller.read(Node::nodes).await?;
@@ -115,22 +122,44 @@ pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Re
     let lot = format!("Time on {}", target_name(&target, &members));
     let length = Duration::from_millis(length_ms);
     let request = ReservationRequest { target, start, length, lot, bid };
+
+    // The request may lead to an auction, for which a first-time user needs credits.
     control.caller.market.begin_allowance().await?;
     let response = propose(control, ReservationCommand::Reserve(request)).await?;
     let EconomicsResponse::Reserved { reservations, auctions } = response else {
         return Err(unexpected(&response));
     };
 
-    let read_views = |economics: &Economics, raft_clock| {
-        let reservation = |number| economics.reservations().view(number, clock::wall());
-        let auction =
-            |number| Some(economics.auctions().get(number)?.view(number, raft_clock, false));
-        Reserved {
-            reservations: reservations.into_iter().filter_map(reservation).collect(),
-            auctions: auctions.into_iter().filter_map(auction).collect(),
+    let market = &control.caller.market;
+    let reserved = market
+        .read(Freshness::Linearizable, |economics, raft_clock| {
+            reserved_view(economics, raft_clock, &reservations, &auctions)
+        })
+        .await?;
+    Ok(reserved)
+}
+
+/// Describes the reservations and auctions with the given numbers, as far as they still exist.
+fn reserved_view(
+    economics: &Economics,
+    raft_clock: u64,
+    reservations: &[u64],
+    auctions: &[u64],
+) -> Reserved {
+    let mut reserved = Reserved { reservations: Vec::new(), auctions: Vec::new() };
+
+    for &number in reservations {
+        if let Some(view) = economics.reservations().view(number, clock::wall()) {
+            reserved.reservations.push(view);
         }
-    };
-    Ok(control.caller.market.read(Freshness::Linearizable, read_views).await?)
+    }
+    for &number in auctions {
+        if let Some(auction) = economics.auctions().get(number) {
+            reserved.auctions.push(auction.view(number, raft_clock, false));
+        }
+    }
+
+    reserved
 }
 
 pub(crate) async fn release_reservation(
@@ -139,14 +168,19 @@ pub(crate) async fn release_reservation(
 ) -> ApiResult<()> {
     let ReleaseReservation { reservation } = request;
     let holder = find(control, reservation).await?.map(|view| view.holder);
-    let has_left = move |node: &Node| holder.is_some_and(|holder| node.role_of(holder).is_none());
+    let holder_has_left = control
+        .caller
+        .read(move |node| holder.is_some_and(|holder| node.role_of(holder).is_none()))
+        .await?;
 
-    let command = if control.caller.read(has_left).await? {
+    // Only the holder can release a reservation, which a former member can no longer do.
+    let command = if holder_has_left {
         ReservationCommand::Cancel { reservation }
     } else {
         ReservationCommand::Release { reservation }
     };
-    propose(control, command).await.map(drop)
+    propose(control, command).await?;
+    Ok(())
 }
 
 /// Fails if this node's user directs an agent to computers that others have reserved: by `pin`, or
@@ -165,28 +199,42 @@ pub(crate) async fn check_unreserved(
     }
 
     let views = control.view_now().await?;
-    let is_target = |node: &&NodeView| {
-        pin.is_none_or(|pin| pin == node.id)
-            && labels.iter().all(|(name, value)| node.labels.get(name) == Some(value))
-            && capabilities.iter().all(|name| node.labels.contains_key(name))
-    };
-    let obstacle = |node: &NodeView| {
-        let mut hosted = views.agents.iter().filter(|it| it.node == Some(node.id));
-        let is_there = hosted.any(|it| it.replica_of.as_ref().unwrap_or(&it.id) == agent);
-        held_by_other(consensus, node.id, control.node.id()).filter(|_| !is_there)
-    };
-    let obstacles: Option<Vec<_>> = views.nodes.iter().filter(is_target).map(obstacle).collect();
+    let mut obstacle = None;
+    for node in views.nodes.iter().filter(|node| is_target(node, pin, placement)) {
+        let hosts_agent = views.agents.iter().any(|row| {
+            row.node == Some(node.id) && row.replica_of.as_ref().unwrap_or(&row.id) == agent
+        });
+        obstacle = held_by_other(consensus, node.id, control.node.id());
 
-    let Some(obstacle) = obstacles.unwrap_or_default().pop() else { return Ok(()) };
+        // One usable computer is enough.
+        if hosts_agent || obstacle.is_none() {
+            return Ok(());
+        }
+    }
+
+    // If no computer matches at all, then no reservation is to blame.
+    let Some(obstacle) = obstacle else { return Ok(()) };
     Err(ErrorCode::Reserved { reason: describe(&obstacle, &views.nodes) }.into())
+}
+
+/// Whether `node` matches `pin`, and has the labels and capabilities that `placement` asks for.
+fn is_target(node: &NodeView, pin: Option<NodeId>, placement: &Placement) -> bool {
+    pin.is_none_or(|pin| pin == node.id)
+        && placement.labels.iter().all(|(name, value)| node.labels.get(name) == Some(value))
+        && placement.capabilities.iter().all(|name| node.labels.contains_key(name))
 }
 
 pub(crate) async fn reservations(
     control: &Control,
     request: ListReservations,
 ) -> ApiResult<Vec<ReservationView>> {
-    let read_views = |economics: &Economics, _| economics.reservations().views(clock::wall());
-    Ok(control.caller.market.read(freshness(request.stale), read_views).await?)
+    let market = &control.caller.market;
+    let views = market
+        .read(freshness(request.stale), |economics, _| {
+            economics.reservations().views(clock::wall())
+        })
+        .await?;
+    Ok(views)
 }
 
 pub(crate) async fn set_allowance(control: &Control, request: SetAllowance) -> ApiResult<()> {
@@ -201,16 +249,25 @@ pub(crate) async fn allowances(
     request: ListAllowances,
 ) -> ApiResult<Vec<AllowanceView>> {
     let members = control.caller.read(Node::nodes).await?;
-    let bidders = members.iter().filter(|member| member.role >= Role::Worker);
-    let users: Vec<Account> = bidders.map(|member| Account::Owner(member.id)).collect();
+    let bidders: Vec<Account> = members
+        .iter()
+        .filter(|member| member.role >= Role::Worker)
+        .map(|member| Account::Owner(member.id))
+        .collect();
 
-    let read_views = |economics: &Economics, clock| economics.allowances().views(clock, &users);
-    Ok(control.caller.market.read(freshness(request.stale), read_views).await?)
+    let market = &control.caller.market;
+    let views = market
+        .read(freshness(request.stale), |economics, clock| {
+            economics.allowances().views(clock, &bidders)
+        })
+        .await?;
+    Ok(views)
 }
 
 /// Proposes a command. If a reservation stands in its way, the error names the holder.
 async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<EconomicsResponse> {
     let result = control.caller.market.propose(command, None).await;
+
     if let Err(ProposeError::Refused(ApplyError::Economics(error))) = &result
         && let EconomicsError::Reservation(error) = error
         && let Some(number) = error.obstacle()
@@ -221,12 +278,18 @@ async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<Ec
         let reason = format!("{}, and {error}", describe(&obstacle, &members));
         return Err(ErrorCode::Reserved { reason }.into());
     }
+
     Ok(result?)
 }
 
 async fn find(control: &Control, number: u64) -> ApiResult<Option<ReservationView>> {
-    let read_view = |economics: &Economics, _| economics.reservations().view(number, clock::wall());
-    Ok(control.caller.market.read(Freshness::Linearizable, read_view).await?)
+    let market = &control.caller.market;
+    let view = market
+        .read(Freshness::Linearizable, |economics, _| {
+            economics.reservations().view(number, clock::wall())
+        })
+        .await?;
+    Ok(view)
 }
 
 /// Parses [`Reserve::start`]. A time of day stands for its next occurrence.
@@ -234,19 +297,40 @@ fn parse_start(text: &str, now: Wall, zone: Tz) -> Option<Wall> {
     if let Some(span) = settings::parse_span(text) {
         return Some(now + span);
     }
-    let to_wall = |ms: i64| u64::try_from(ms).ok().map(Wall);
     if let Ok(time) = DateTime::parse_from_rfc3339(text) {
         return to_wall(time.timestamp_millis());
     }
-    let in_zone = |local: NaiveDateTime| {
-        to_wall(zone.from_local_datetime(&local).earliest()?.timestamp_millis())
-    };
     if let Ok(time) = NaiveTime::parse_from_str(text, "%H:%M") {
-        let utc = DateTime::from_timestamp_millis(i64::try_from(now.0).ok()?)?;
-        let days = utc.with_timezone(&zone).date_naive().iter_days().take(2);
-        return days.filter_map(|day| in_zone(day.and_time(time))).find(|start| *start > now);
+        return next_occurrence(time, now, zone);
     }
-    in_zone(NaiveDateTime::parse_from_str(&text.replacen('T', " ", 1), "%Y-%m-%d %H:%M").ok()?)
+
+    // Either a space or a `T` may separate the date from the time.
+    let local =
+        NaiveDateTime::parse_from_str(&text.replacen('T', " ", 1), "%Y-%m-%d %H:%M").ok()?;
+    local_to_wall(local, zone)
+}
+
+/// Returns the first moment after `now`, today or tomorrow, at which it is `time` in `zone`.
+fn next_occurrence(time: NaiveTime, now: Wall, zone: Tz) -> Option<Wall> {
+    let now_ms = i64::try_from(now.0).ok()?;
+    let today = DateTime::from_timestamp_millis(now_ms)?.with_timezone(&zone).date_naive();
+
+    today
+        .iter_days()
+        .take(2)
+        .filter_map(|day| local_to_wall(day.and_time(time), zone))
+        .find(|start| *start > now)
+}
+
+/// Converts a local time in `zone`. When the clocks change, a time that occurs twice means its
+/// first occurrence, and a time that is skipped gives `None`.
+fn local_to_wall(local: NaiveDateTime, zone: Tz) -> Option<Wall> {
+    let time = zone.from_local_datetime(&local).earliest()?;
+    to_wall(time.timestamp_millis())
+}
+
+fn to_wall(unix_ms: i64) -> Option<Wall> {
+    u64::try_from(unix_ms).ok().map(Wall)
 }
 
 #[cfg(test)]

@@ -75,16 +75,19 @@ pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Publ
     let Publish { topic, body, timeout_ms, session } = request;
     let actor = caller.acting_name(session)?;
     let timeout = call_timeout(timeout_ms, caller)?;
+
     let messages = caller.messages();
     let members = messages.members(topic_group(&topic)?).await?;
     let names = members.into_iter().filter_map(|member| member.agent).collect();
+
     let params = notification_params(&topic, &body, caller.name().as_ref());
     let method: Arc<str> = MESSAGE_METHOD.into();
-    let call = |name| {
+    let outcomes = send(messages, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
         RpcCall { actor: actor.clone(), expects_response: false, trace: caller.trace, ..call }
-    };
-    let outcomes = send(messages, names, call).await?;
+    })
+    .await?;
+
     let total = outcomes.len();
     let failed: Vec<_> = outcomes.into_iter().filter(|outcome| outcome.error.is_some()).collect();
     let delivered = u32::try_from(total - failed.len()).unwrap_or(u32::MAX);
@@ -95,6 +98,7 @@ pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<
     let agent = Some(subscriber(caller, request.agent)?);
     let group = topic_group(&request.topic)?;
     let metadata = Default::default();
+
     caller.messages().change_group(NameCommand::Join { group, agent, metadata }).await?;
     Ok(())
 }
@@ -102,6 +106,7 @@ pub(crate) async fn subscribe(caller: &Caller, request: Subscribe) -> ApiResult<
 pub(crate) async fn unsubscribe(caller: &Caller, request: Unsubscribe) -> ApiResult<()> {
     let agent = Some(subscriber(caller, request.agent)?);
     let group = topic_group(&request.topic)?;
+
     caller.messages().change_group(NameCommand::Quit { group, agent }).await?;
     Ok(())
 }
@@ -111,14 +116,21 @@ fn notification_params(topic: &Name, body: &serde_json::Value, from: Option<&Nam
     json(&json!({ "topic": topic, "body": body, "from": from }))
 }
 
+/// Returns the agent that a request is about: the caller itself, or the agent that a user names.
 fn subscriber(caller: &Caller, agent: Option<Name>) -> ApiResult<Name> {
-    let reason = || "specify the agent that subscribes".to_owned();
-    caller.acting_name(agent)?.ok_or_else(|| ErrorCode::BadArguments { reason: reason() }.into())
+    let Some(name) = caller.acting_name(agent)? else {
+        let reason = "specify the agent that subscribes".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    };
+
+    Ok(name)
 }
 
+/// Returns the name of the group whose members are the subscribers of `topic`.
 fn topic_group(topic: &Name) -> ApiResult<Name> {
-    let group = format!("topic/{topic}").parse();
-    group.map_err(|_| ErrorCode::bad_value("topic", topic.as_str()).into())
+    format!("topic/{topic}")
+        .parse()
+        .map_err(|_| ErrorCode::bad_value("topic", topic.as_str()).into())
 }
 
 #[cfg(test)]

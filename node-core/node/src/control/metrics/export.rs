@@ -1,4 +1,6 @@
 //! Exports metrics as text for other programs.
+//!
+//! CSV and JSON carry the same rows: one for each member, time step, subject and metric.
 
 use covey_node_logic::metrics::{Metric, MetricKind, MetricRecord, Point};
 use covey_os::clock;
@@ -59,9 +61,11 @@ impl MetricsExport {
 
 /// Values of a metric in one step.
 struct MetricsRow<'a> {
+    /// Start of the step.
     at: Wall,
-    /// Id and name of the node.
-    node: (NodeId, &'a str),
+    /// Node that measured the values.
+    node: NodeId,
+    node_name: &'a str,
     subject: &'a Subject,
     metric: Metric,
     point: Point,
@@ -73,6 +77,7 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     let kind = subject_kind.unwrap_or(MetricSubject::Node);
     let sources =
         if kind == MetricSubject::Node { SeriesSources::Node } else { SeriesSources::Agents };
+
     let own = metrics.is_none();
     let request = HistoryRequest { sources, window, metrics: select_metrics(metrics, kind)?, own };
     let histories = request.read(control, None).await?;
@@ -80,14 +85,16 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     let mut text = ExportText::new(format, window.step);
     for history in &histories {
         for record in history.records() {
-            text.add_step((history.node, &history.name), record, &request.metrics);
+            text.add_step(history.node, &history.name, record, &request.metrics);
         }
     }
+
     let silent = history::missing(&histories);
     Ok(MetricsExport { version: MetricsExport::VERSION, text: text.finish(), silent })
 }
 
-/// Text of an export so far. As a tree of values, JSON would take several times the memory.
+/// Text of an export so far. JSON is written as text too, because a tree of values would take
+/// several times the memory.
 enum ExportText {
     Csv(String),
     Json(String),
@@ -107,27 +114,42 @@ impl ExportText {
         }
     }
 
-    /// Adds a row for each point of a step. `node` is the id and the name of its node.
-    fn add_step(&mut self, node: (NodeId, &str), record: &MetricRecord, requested: &[Metric]) {
+    /// Adds a row for each value that `node` measured in the step `record`.
+    fn add_step(
+        &mut self,
+        node: NodeId,
+        node_name: &str,
+        record: &MetricRecord,
+        requested: &[Metric],
+    ) {
         let at = Wall(record.at.saturating_mul(1_000));
+
         for (source, summary) in &record.sources {
-            let Some(subject) = source.subject(node.0) else { continue };
+            let Some(subject) = source.subject(node) else { continue };
+
+            // Percentiles are not among the stored points; they are computed on request.
             let percentiles = requested.iter().filter(|metric| metric.kind() != MetricKind::Value);
             for metric in summary.points.keys().chain(percentiles).copied() {
                 let Some(point) = summary.point(metric) else { continue };
-                self.add(&MetricsRow { at, node, subject: &subject, metric, point });
+                self.add(&MetricsRow { at, node, node_name, subject: &subject, metric, point });
             }
         }
     }
 
     fn add(&mut self, row: &MetricsRow<'_>) {
-        let MetricsRow { at, node: (node, name), subject, metric, point } = row;
+        let MetricsRow { at, node, node_name, subject, metric, point } = row;
         let agent = subject.agent().map(ToString::to_string);
-        let [min, mean, max] = [point.min, point.mean(), point.max];
-        let is_by_second = metric.kind() == MetricKind::Value;
-        let max_time = is_by_second.then(|| peak_time(at.0 / 1_000, *point).0);
-        let seconds = is_by_second.then_some(point.seconds);
-        let total = metric.is_rate().then_some(point.sum);
+        let Point { min, max, .. } = *point;
+        let mean = point.mean();
+        let total = if metric.is_rate() { Some(point.sum) } else { None };
+
+        // A percentile is not measured second by second, so it leaves these two columns empty.
+        let mut max_time = None;
+        let mut seconds = None;
+        if metric.kind() == MetricKind::Value {
+            max_time = Some(peak_time(at.0 / 1_000, *point).0);
+            seconds = Some(point.seconds);
+        }
 
         match self {
             Self::Csv(text) => {
@@ -135,23 +157,28 @@ impl ExportText {
                     MetricsExport::VERSION.to_string(),
                     at.0.to_string(),
                     node.to_string(),
-                    (*name).to_owned(),
+                    (*node_name).to_owned(),
                     agent.unwrap_or_default(),
                     metric.name().to_owned(),
                     metric.unit().symbol().to_owned(),
+                    min.to_string(),
+                    mean.to_string(),
+                    max.to_string(),
+                    cell(max_time),
+                    cell(seconds),
+                    cell(total),
                 ];
-                let values = [min, mean, max].map(|value| value.to_string());
-                let figures = [cell(max_time), cell(seconds), cell(total)];
-                text.push_str(&csv::row(fields.into_iter().chain(values).chain(figures)));
+                text.push_str(&csv::row(fields));
                 text.push_str("\r\n");
             }
             Self::Json(text) => {
                 let value = json!({
-                    "time": at, "node": node, "node_name": name, "agent": agent,
+                    "time": at, "node": node, "node_name": node_name, "agent": agent,
                     "metric": metric.name(), "unit": metric.unit(),
                     "min": min, "mean": mean, "max": max,
                     "max_time": max_time, "seconds": seconds, "total": total,
                 });
+
                 if !text.ends_with('[') {
                     text.push(',');
                 }
@@ -168,6 +195,7 @@ impl ExportText {
     }
 }
 
+/// Formats an optional value for CSV, where a missing value is an empty cell.
 fn cell(value: Option<impl ToString>) -> String {
     value.map(|value| value.to_string()).unwrap_or_default()
 }
@@ -181,7 +209,8 @@ mod tests {
         let subject = Subject::Node(NodeId([1; 32]));
         let row = MetricsRow {
             at: Wall(5_000),
-            node: (NodeId([1; 32]), "kitchen, left"),
+            node: NodeId([1; 32]),
+            node_name: "kitchen, left",
             subject: &subject,
             metric: Metric::Cpu,
             point: Point::of(12.5),

@@ -1,4 +1,7 @@
-//! Reads the histories of members: from the member itself, or else from the newest copy.
+//! Reads the metric histories of members.
+//!
+//! Each member stores its own history, and other members, its *keepers*, store copies of it. A
+//! history is read from the member itself if it responds, and otherwise from the newest copy.
 
 use covey_node_logic::{
     metrics::{Metric, MetricRecord},
@@ -23,6 +26,7 @@ pub(super) struct HistoryRequest {
     pub(super) sources: SeriesSources,
     pub(super) window: MetricsWindow,
     pub(super) metrics: Vec<Metric>,
+    /// Whether to include the metrics that agents report themselves.
     pub(super) own: bool,
 }
 
@@ -41,6 +45,7 @@ impl MemberHistory {
         self.steps.as_deref().unwrap_or_default()
     }
 
+    /// Whether the member itself supplied the history, rather than a keeper.
     pub(super) fn is_from_member(&self) -> bool {
         self.steps.is_some() && self.copy_until.is_none()
     }
@@ -65,7 +70,9 @@ impl HistoryRequest {
         let views = control.view_now().await?;
         let mut members: Vec<_> =
             views.nodes.iter().filter(|view| only.is_none_or(|node| node == view.id)).collect();
-        if let Some(node) = only.filter(|_| members.is_empty()) {
+        if let Some(node) = only
+            && members.is_empty()
+        {
             return Err(ErrorCode::bad_value("node", node.to_string()).into());
         }
         members.sort_by_key(|view| (&view.name, view.id));
@@ -86,6 +93,7 @@ impl HistoryRequest {
         let node = member.id;
         let mut history =
             MemberHistory { node, name: member.name.clone(), steps: None, copy_until: None };
+
         if member.this || matches!(member.state, NodeState::Alive | NodeState::Resuming) {
             history.steps = self.read_pages(rpc, node, node).await?;
         }
@@ -93,20 +101,12 @@ impl HistoryRequest {
             return Ok(history);
         }
 
-        let keepers: Vec<NodeId> = all
-            .iter()
-            .filter(|other| other.id != node && may_keep_copies(other))
-            .map(|other| other.id)
-            .collect();
-        let responses = rpc.query_all(&keepers, &MetricQuery::CopyEnd(node)).await;
-        let copy = |(keeper, response)| {
-            let Some(MetricResponse::CopyEnd(end)) = response else { return None };
-            Some((end?, keeper))
-        };
-        if let Some((end, keeper)) = responses.into_iter().filter_map(copy).max() {
-            history.steps = self.read_pages(rpc, keeper, node).await?;
-            history.copy_until = history.steps.as_ref().map(|_| Wall(end.saturating_mul(1_000)));
+        let Some(copy) = newest_copy(rpc, node, all).await else { return Ok(history) };
+        history.steps = self.read_pages(rpc, copy.keeper, node).await?;
+        if history.steps.is_some() {
+            history.copy_until = Some(Wall(copy.end_s.saturating_mul(1_000)));
         }
+
         Ok(history)
     }
 
@@ -119,6 +119,7 @@ impl HistoryRequest {
     ) -> ApiResult<Option<Vec<MetricRecord>>> {
         let mut steps = Vec::new();
         let mut page_from = 0;
+
         for _ in 0..MAX_PAGES {
             match rpc.query(holder, &MetricQuery::Series(self.query(node, page_from))).await {
                 Some(MetricResponse::Series { records, next }) => {
@@ -129,12 +130,14 @@ impl HistoryRequest {
                 Some(MetricResponse::TooMuch { points, max }) => {
                     return Err(ErrorCode::TooManyPoints { points, max }.into());
                 }
-                Some(_) | None => break,
+                _ => break,
             }
         }
+
         Ok(None)
     }
 
+    /// Returns the query for the page of `node`'s history that starts at the second `page_from`.
     pub(super) fn query(&self, node: NodeId, page_from: u64) -> SeriesQuery {
         SeriesQuery {
             node,
@@ -145,4 +148,29 @@ impl HistoryRequest {
             page_from,
         }
     }
+}
+
+/// Copy of a member's history on another member.
+struct HistoryCopy {
+    keeper: NodeId,
+    /// End of the copy, in seconds since the Unix epoch.
+    end_s: u64,
+}
+
+/// Asks the other members how far their copies of `node`'s history reach, and picks the newest.
+async fn newest_copy(rpc: &NodeRpc, node: NodeId, members: &[NodeView]) -> Option<HistoryCopy> {
+    let keepers: Vec<NodeId> = members
+        .iter()
+        .filter(|other| other.id != node && may_keep_copies(other))
+        .map(|other| other.id)
+        .collect();
+
+    let mut copies = Vec::new();
+    for (keeper, response) in rpc.query_all(&keepers, &MetricQuery::CopyEnd(node)).await {
+        if let Some(MetricResponse::CopyEnd(Some(end_s))) = response {
+            copies.push(HistoryCopy { keeper, end_s });
+        }
+    }
+
+    copies.into_iter().max_by_key(|copy| (copy.end_s, copy.keeper))
 }

@@ -1,6 +1,7 @@
 //! Reads latest values and short averages of all metrics.
+//!
+//! The values come from the members that are up. A member that does not respond is left out.
 
-use covey_node_logic::metrics::Metric;
 use covey_types::{NodeId, alert::Subject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -45,26 +46,40 @@ pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<
             return Err(ErrorCode::bad_value("average_s", invalid_seconds.to_string()).into());
         }
     };
-    let members = live_members(control).await?.into_iter().map(|(node, _)| node);
-    let nodes: Vec<NodeId> =
-        members.filter(|node| request.node.is_none_or(|chosen| chosen == *node)).collect();
-    let responses = control.node.parts.rpc.query_all(&nodes, &query).await;
-    let rows = responses.into_iter().flat_map(|(node, response)| {
-        let row = move |(subject, values)| MetricsNow { node, subject, values };
-        subjects_in(response).into_iter().map(row)
-    });
-    Ok(rows.collect())
+
+    let mut nodes = live_members(control).await?;
+    if let Some(chosen) = request.node {
+        nodes.retain(|node| *node == chosen);
+    }
+
+    let mut rows = Vec::new();
+    for (node, response) in control.node.parts.rpc.query_all(&nodes, &query).await {
+        rows.extend(rows_of(node, response));
+    }
+    Ok(rows)
 }
 
-fn subjects_in(response: Option<MetricResponse>) -> Vec<(Subject, Vec<MetricValue>)> {
-    let latest = match response {
-        Some(MetricResponse::Averages(averages)) => return averages,
-        Some(MetricResponse::Latest(latest)) => latest,
-        Some(_) | None => return Vec::new(),
-    };
-    let value = |(metric, value): (Metric, f32)| MetricValue { metric, value, change: None };
-    let row = |(subject, values): (Subject, Vec<(Metric, f32)>)| {
-        (subject, values.into_iter().map(value).collect())
-    };
-    latest.into_iter().map(row).collect()
+/// Converts the response of `node` to one row for each subject.
+fn rows_of(node: NodeId, response: Option<MetricResponse>) -> Vec<MetricsNow> {
+    let mut rows = Vec::new();
+
+    match response {
+        Some(MetricResponse::Averages(averages)) => {
+            for (subject, values) in averages {
+                rows.push(MetricsNow { node, subject, values });
+            }
+        }
+        Some(MetricResponse::Latest(latest)) => {
+            for (subject, readings) in latest {
+                let values = readings
+                    .into_iter()
+                    .map(|(metric, value)| MetricValue { metric, value, change: None })
+                    .collect();
+                rows.push(MetricsNow { node, subject, values });
+            }
+        }
+        _ => {}
+    }
+
+    rows
 }

@@ -18,7 +18,14 @@ pub struct NodeLinks {
     pub links: Vec<MemberLink>,
 }
 
+/// Asks every member that is up for its links, and leaves out the members that do not respond.
 pub(crate) async fn links(control: &Control, _: ListLinks) -> ApiResult<Vec<NodeLinks>> {
-    let responses = query_present(control, &LinksQuery).await?.into_iter();
-    Ok(responses.filter_map(|(node, links)| Some(NodeLinks { node, links: links? })).collect())
+    let mut rows = Vec::new();
+    for (node, response) in query_present(control, &LinksQuery).await? {
+        if let Some(links) = response {
+            rows.push(NodeLinks { node, links });
+        }
+    }
+
+    Ok(rows)
 }

@@ -1,4 +1,7 @@
 //! Compares the load of computers in a time range, and names its causes.
+//!
+//! For each computer the reply has the series of its hardware, and its busiest *workloads*. A
+//! workload is an agent, all jobs of one name, or a program that Covey did not start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -64,7 +67,7 @@ pub struct ComputerLoad {
     pub copy_until: Option<Wall>,
     /// Series of CPU, GPU, memory, disk, network and temperature; only those with a measurement.
     pub series: Vec<SeriesView>,
-    /// Disks that agents use, besides that of the data folder.
+    /// Disks that agents use, besides the disk of the data folder.
     pub disks: Vec<DiskLoad>,
     /// Workloads with the most CPU time or memory, ordered by CPU time.
     pub workloads: Vec<Workload>,
@@ -82,7 +85,7 @@ pub struct DiskLoad {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 pub struct Workload {
     pub kind: WorkloadKind,
-    /// Name. Jobs without a name have that of their program.
+    /// Name of the workload. Jobs without a name are listed under the name of their program.
     pub name: String,
     /// Percent of all CPUs, averaged over the time in which the node ran; `None` if not measured.
     pub cpu_percent: Option<f32>,
@@ -124,10 +127,14 @@ pub(super) fn load_request(window: MetricsWindow) -> HistoryRequest {
 fn computer_load(window: MetricsWindow, history: MemberHistory) -> ComputerLoad {
     let records = history.records();
     let hardware = SeriesSum::of(window, records, &MetricSource::Node);
-    let series = HARDWARE_METRICS.into_iter().map(|metric| hardware.view(metric));
+    let series = HARDWARE_METRICS
+        .into_iter()
+        .map(|metric| hardware.view(metric))
+        .filter(|series| series.summary.is_some())
+        .collect();
 
     ComputerLoad {
-        series: series.filter(|series| series.summary.is_some()).collect(),
+        series,
         disks: disks(window, records),
         workloads: workloads(window, records),
         answered: history.is_from_member(),
@@ -137,44 +144,56 @@ fn computer_load(window: MetricsWindow, history: MemberHistory) -> ComputerLoad 
     }
 }
 
+/// Returns the used space of each disk that appears in `records`.
 fn disks(window: MetricsWindow, records: &[MetricRecord]) -> Vec<DiskLoad> {
     let sources: BTreeSet<_> = records.iter().flat_map(|record| record.sources.keys()).collect();
-    let disks = sources.into_iter().filter_map(|source| {
-        let MetricSource::Disk(mount_point) = source else { return None };
-        Some(DiskLoad {
-            mount_point: mount_point.clone(),
-            used: SeriesSum::of(window, records, source).view(Metric::DiskShare),
-        })
-    });
-    disks.collect()
+
+    let mut disks = Vec::new();
+    for source in sources {
+        if let MetricSource::Disk(mount_point) = source {
+            let used = SeriesSum::of(window, records, source).view(Metric::DiskShare);
+            disks.push(DiskLoad { mount_point: mount_point.clone(), used });
+        }
+    }
+
+    disks
 }
 
+/// Returns the usage of each workload that appears in `records`, with the most CPU time first.
 pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<Workload> {
+    // The totals come from one record for the whole window, and the series from the single steps.
     let mut whole = MetricRecord::new(window.from);
-    records.iter().for_each(|record| whole.add(record));
+    for record in records {
+        whole.add(record);
+    }
     let steps: BTreeMap<u64, &MetricRecord> =
         records.iter().map(|record| (record.at, record)).collect();
 
-    let workload = |source: &MetricSource| {
+    let mut workloads = Vec::new();
+    for source in whole.sources.keys() {
         let (kind, name) = match source {
             MetricSource::Agent(name) => (WorkloadKind::Agent, name.to_string()),
             MetricSource::Job(name) => (WorkloadKind::Job, name.to_string()),
             MetricSource::Program(name) => (WorkloadKind::Program, name.clone()),
-            MetricSource::Node | MetricSource::Disk(_) => return None,
+            MetricSource::Node | MetricSource::Disk(_) => continue,
         };
-        Some(Workload {
+
+        workloads.push(Workload {
             kind,
             name,
             cpu_percent: cpu_share(&whole, source),
             memory_bytes: whole.point(source, Metric::AgentMemory).map(|point| point.max),
             cpu: window.steps().map(|at| cpu_share(steps.get(&at)?, source)).collect(),
             memory: window.steps().map(|at| memory_share(steps.get(&at)?, source)).collect(),
-        })
-    };
+        });
+    }
 
-    let mut workloads: Vec<Workload> = whole.sources.keys().filter_map(workload).collect();
-    let cpu = |workload: &Workload| workload.cpu_percent.unwrap_or(-1.0);
-    workloads.sort_by(|left, right| cpu(right).total_cmp(&cpu(left)));
+    // Workloads without a CPU measurement come last.
+    workloads.sort_by(|left, right| {
+        let left_cpu = left.cpu_percent.unwrap_or(-1.0);
+        let right_cpu = right.cpu_percent.unwrap_or(-1.0);
+        right_cpu.total_cmp(&left_cpu)
+    });
     workloads
 }
 
@@ -182,12 +201,17 @@ pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<
 fn cpu_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
     let seconds = record.point(&MetricSource::Node, Metric::Cpu)?.seconds;
     let capacity = f64::from(seconds.max(1)) * f64::from(record.cpus.max(1));
-    Some(narrow(record.point(source, Metric::AgentCpu)?.sum / capacity))
+
+    let used = record.point(source, Metric::AgentCpu)?.sum;
+    Some(narrow(used / capacity))
 }
 
 /// Returns the share of the computer's memory in percent, over the same seconds.
 fn memory_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
     let used = record.point(&MetricSource::Node, Metric::Memory)?.sum;
     let used_percent = record.point(&MetricSource::Node, Metric::MemoryShare)?.mean();
-    Some(narrow(record.point(source, Metric::AgentMemory)?.sum / used.max(1.0)) * used_percent)
+    let used_by_source = record.point(source, Metric::AgentMemory)?.sum;
+
+    // Scale the source's fraction of the used memory to the whole memory.
+    Some(narrow(used_by_source / used.max(1.0)) * used_percent)
 }

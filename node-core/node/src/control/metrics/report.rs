@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, ErrorCode};
-use crate::{control::caller::Caller, observe::metrics::TooManyMetrics};
+use crate::control::caller::Caller;
 
-/// Reports the value of a metric of an agent's own. The newest value of a second counts, for a minute
-/// at most.
+/// Reports a value of a metric that an agent defines itself. The last value within a second counts,
+/// and stays valid for at most a minute.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReportMetric {
@@ -28,12 +28,17 @@ pub struct ReportMetric {
 pub(crate) async fn report(caller: &Caller, request: ReportMetric) -> ApiResult<()> {
     let ReportMetric { name, value, agent } = request;
     let AgentIdentity { name: agent, epoch, .. } = caller.local_agent(agent)?;
+
+    // The name must be valid, and must not belong to a metric that Covey measures.
     let Some(Metric::Own(name)) = Metric::find(&name, MetricSubject::Agent) else {
         return Err(ErrorCode::bad_value("name", name).into());
     };
     if !value.is_finite() {
         return Err(ErrorCode::bad_value("value", value.to_string()).into());
     }
-    let to_error = |error: TooManyMetrics| ErrorCode::TooManyRequests { reason: error.to_string() };
-    caller.monitor.report(&agent, epoch, name, value).map_err(|error| to_error(error).into())
+
+    caller
+        .monitor
+        .report(&agent, epoch, name, value)
+        .map_err(|error| ErrorCode::TooManyRequests { reason: error.to_string() }.into())
 }

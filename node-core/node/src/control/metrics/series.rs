@@ -1,4 +1,8 @@
-//! Series and their figures, summed over nodes and replicas.
+//! Builds time series from the stored records of one or more nodes.
+//!
+//! An agent may have moved between nodes, and may have several replicas. `SeriesSum` first joins
+//! the measurements of each replica across nodes, and then adds up the replicas. A `Point` holds
+//! the minimum, the maximum and the sum of one metric over some seconds.
 
 use std::{
     borrow::Borrow,
@@ -54,22 +58,29 @@ pub(super) struct SeriesSum {
     window: MetricsWindow,
     /// Steps by their first second.
     steps: BTreeMap<u64, ReplicaSummaries>,
+    /// All steps merged into one span.
     whole: ReplicaSummaries,
 }
 
 /// Summaries of one span by the number of the replica. A replica runs on one node after another,
 /// whereas different replicas run at the same time.
 #[derive(Default)]
-struct ReplicaSummaries(BTreeMap<u32, SourceSummary>);
+struct ReplicaSummaries {
+    by_replica: BTreeMap<u32, SourceSummary>,
+}
 
 impl SeriesSum {
-    /// Sums the steps of any nodes. `replica_of` numbers the sources that belong to the subject.
+    /// Sums `records`, which may come from several nodes.
+    ///
+    /// `replica_of` returns the replica number of a source, or `None` if the source does not belong
+    /// to the subject.
     pub(super) fn new(
         window: MetricsWindow,
         records: impl IntoIterator<Item = impl Borrow<MetricRecord>>,
         replica_of: impl Fn(&MetricSource) -> Option<u32>,
     ) -> Self {
         let mut sum = Self { window, steps: BTreeMap::new(), whole: ReplicaSummaries::default() };
+
         for record in records {
             let record: &MetricRecord = record.borrow();
             if !window.span().contains(&record.at) {
@@ -78,11 +89,11 @@ impl SeriesSum {
 
             for (source, summary) in &record.sources {
                 let Some(replica) = replica_of(source) else { continue };
-                let step = sum.steps.entry(record.at).or_default();
-                step.0.entry(replica).or_default().add(summary, 0);
-                sum.whole.0.entry(replica).or_default().add(summary, record.at - window.from);
+                sum.steps.entry(record.at).or_default().add(replica, summary, 0);
+                sum.whole.add(replica, summary, record.at - window.from);
             }
         }
+
         sum
     }
 
@@ -92,33 +103,37 @@ impl SeriesSum {
         records: &[MetricRecord],
         source: &MetricSource,
     ) -> Self {
-        Self::new(window, records, |other| (other == source).then_some(1))
+        Self::new(window, records, |other| if other == source { Some(1) } else { None })
     }
 
     /// Returns the measured metrics, except for percentiles.
     pub(super) fn metrics(&self) -> BTreeSet<Metric> {
-        self.whole.0.values().flat_map(|summary| summary.points.keys().copied()).collect()
+        self.whole.by_replica.values().flat_map(|summary| summary.points.keys().copied()).collect()
     }
 
+    /// Returns the series of `metric`, with one entry for each step of the window.
     pub(super) fn view(&self, metric: Metric) -> SeriesView {
-        let point_at = |start: u64| {
-            let mut point = self.steps.get(&start)?.point(metric)?;
-            // During a move, two nodes measure the same seconds, and only one counts each request.
-            if metric.is_rate() {
-                point.seconds = point.seconds.min(self.window.step);
-            }
-            Some(point)
-        };
-        let points: Vec<Option<Point>> = self.window.steps().map(point_at).collect();
-        let column =
-            |value_of: fn(Point) -> f32| points.iter().map(|point| point.map(value_of)).collect();
-
-        SeriesView {
-            metric,
-            mean: column(Point::mean),
-            max: column(|point| point.max.max(point.mean())),
-            summary: self.summary(metric),
+        let mut mean = Vec::new();
+        let mut max = Vec::new();
+        for start in self.window.steps() {
+            let point = self.step_point(start, metric);
+            mean.push(point.map(Point::mean));
+            // The mean is summed over the replicas, so it can exceed the peak of any single one.
+            max.push(point.map(|point| point.max.max(point.mean())));
         }
+
+        SeriesView { metric, mean, max, summary: self.summary(metric) }
+    }
+
+    /// Returns the point of the step that begins at the second `start`.
+    fn step_point(&self, start: u64, metric: Metric) -> Option<Point> {
+        let mut point = self.steps.get(&start)?.point(metric)?;
+
+        // During a move, two nodes measure the same seconds, and only one counts each request.
+        if metric.is_rate() {
+            point.seconds = point.seconds.min(self.window.step);
+        }
+        Some(point)
     }
 
     fn summary(&self, metric: Metric) -> Option<SeriesSummary> {
@@ -126,35 +141,44 @@ impl SeriesSum {
         let peak = SeriesPeak {
             value: point.max,
             at: peak_time(self.window.from, point),
-            is_of_one_replica: self.whole.0.len() > 1,
+            is_of_one_replica: self.whole.by_replica.len() > 1,
         };
+
         Some(SeriesSummary {
             mean: point.mean(),
             seconds: point.seconds,
-            total: metric.is_rate().then_some(point.sum),
-            peak: (metric.kind() == MetricKind::Value).then_some(peak),
+            total: if metric.is_rate() { Some(point.sum) } else { None },
+            peak: if metric.kind() == MetricKind::Value { Some(peak) } else { None },
         })
     }
 }
 
 impl ReplicaSummaries {
+    /// Adds a summary of `replica` that begins `offset_s` seconds into this span.
+    fn add(&mut self, replica: u32, summary: &SourceSummary, offset_s: u64) {
+        self.by_replica.entry(replica).or_default().add(summary, offset_s);
+    }
+
+    /// Combines the measurements of `metric` over all replicas.
     fn point(&self, metric: Metric) -> Option<Point> {
+        let summaries = self.by_replica.values();
         if metric.kind() == MetricKind::Value {
-            let side_by_side = |left: Point, right: Point| Point {
-                seconds: left.seconds.max(right.seconds),
-                ..left.merge(right)
-            };
-            return self
-                .0
-                .values()
-                .filter_map(|summary| summary.point(metric))
-                .reduce(side_by_side);
+            return summaries.filter_map(|summary| summary.point(metric)).reduce(merge_concurrent);
         }
 
-        let mut all = SourceSummary::default();
-        self.0.values().for_each(|summary| all.latency.merge(&summary.latency));
-        all.point(metric)
+        // Percentiles cannot be added up, so they are computed from the merged histograms.
+        let mut merged = SourceSummary::default();
+        for summary in summaries {
+            merged.latency.merge(&summary.latency);
+        }
+        merged.point(metric)
     }
+}
+
+/// Merges the points of replicas that ran at the same time: their values add up, but their seconds
+/// do not.
+fn merge_concurrent(left: Point, right: Point) -> Point {
+    Point { seconds: left.seconds.max(right.seconds), ..left.merge(right) }
 }
 
 /// Returns the time of the maximum of a point whose span starts at the second `from`.

@@ -1,4 +1,7 @@
-//! Division of a requested time range into steps. A window is widened to whole steps.
+//! Divides a requested time range into steps of equal length.
+//!
+//! Older metrics are stored at a coarser resolution, so a step must be a multiple of the resolution
+//! at the start of the range. The resulting *window* is widened to whole steps.
 
 use covey_node_logic::metrics::Recorder;
 use covey_types::Wall;
@@ -25,33 +28,41 @@ pub(super) fn until_now(
     if step == 0 || step > span || !step.is_multiple_of(resolution) {
         return Err(ErrorCode::bad_value("step_s", step.to_string()).into());
     }
+
     Ok(covering(now.0.div_ceil(1_000), span, step))
 }
 
 /// Returns a window for a chart of the `span_s` seconds before `until`.
 pub(super) fn ending(now: Wall, until: Wall, span_s: Option<u32>) -> ApiResult<MetricsWindow> {
     let span = checked_span(span_s)?;
-    let until = until.min(now).0.div_ceil(1_000);
+    let now_s = now.0.div_ceil(1_000);
+    let until_s = until.min(now).0.div_ceil(1_000);
 
-    let age = now.0.div_ceil(1_000) - until + span;
-    Ok(covering(until, span, span.div_ceil(DEFAULT_STEPS).next_multiple_of(resolution_s(age))))
+    // The oldest records of the range are the coarsest, so they limit how short a step can be.
+    let oldest_age = now_s - until_s + span;
+    let step = span.div_ceil(DEFAULT_STEPS).next_multiple_of(resolution_s(oldest_age));
+    Ok(covering(until_s, span, step))
 }
 
+/// Returns the whole steps that cover the `span` before `until`. All arguments are in seconds.
 fn covering(until: u64, span: u64, step: u64) -> MetricsWindow {
-    let narrow = |number: u64| u32::try_from(number).unwrap_or(MAX_SPAN_S);
-    let first = until.saturating_sub(span) / step;
+    let first_step = until.saturating_sub(span) / step;
+    let end_step = until.div_ceil(step);
+
     MetricsWindow {
-        from: first * step,
-        step: narrow(step),
-        count: narrow(until.div_ceil(step) - first),
+        from: first_step * step,
+        step: u32::try_from(step).unwrap_or(MAX_SPAN_S),
+        count: u32::try_from(end_step - first_step).unwrap_or(MAX_SPAN_S),
     }
 }
 
+/// Validates the argument `span_s`, and fills in its default.
 fn checked_span(span_s: Option<u32>) -> ApiResult<u64> {
     let span = span_s.unwrap_or(DEFAULT_SPAN_S);
     if !(1..=MAX_SPAN_S).contains(&span) {
         return Err(ErrorCode::bad_value("span_s", span.to_string()).into());
     }
+
     Ok(span.into())
 }
 

@@ -24,15 +24,17 @@ pub(crate) async fn test(
 ) -> ApiResult<Vec<AlertTargetOutcome>> {
     let name = control.view_now().await?.status.name.clone();
     let message = &OutgoingMessage::test(clock::wall(), &name);
+
     let values = control.node.settings().values();
     let mail_server = &values.mail_server;
     let requests = control.caller.messages().request_queue();
-    let outcomes = values.alert_targets.as_slice().iter().map(|target| async move {
-        let error = deliver(requests, target, mail_server, message)
-            .await
-            .err()
-            .map(|error| error.to_string());
-        AlertTargetOutcome { target: target.to_string(), error }
+
+    let deliveries = values.alert_targets.as_slice().iter().map(|target| async move {
+        let result = deliver(requests, target, mail_server, message).await;
+        AlertTargetOutcome {
+            target: target.to_string(),
+            error: result.err().map(|error| error.to_string()),
+        }
     });
-    Ok(join_all(outcomes).await)
+    Ok(join_all(deliveries).await)
 }

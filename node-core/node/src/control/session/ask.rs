@@ -1,4 +1,7 @@
-//! Question to the models of the cluster: a session of the protocol `majority`.
+//! Command that asks several models of the cluster the same question.
+//!
+//! The command is a shorthand for a session of the protocol `majority` in which all participants
+//! are models. If the request names no models, one is chosen on each computer.
 
 use std::collections::BTreeMap;
 
@@ -56,18 +59,22 @@ struct ModelCandidate {
 pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult<SessionStarted> {
     let AskModels { question, stored_question, models, answers, all, timeout_ms, wait_ms } =
         request;
+
     let default_answers = if models.len() > 1 { models.len() } else { DEFAULT_ANSWERS };
     let answers = answers.map_or(default_answers, usize::from);
     if answers < models.len() {
         let reason = format!("{answers} answers are too few for {} models", models.len());
         return Err(ErrorCode::BadArguments { reason }.into());
     }
+
     let models =
         if models.is_empty() { choose(candidates(&caller.session_client)) } else { models };
     if models.is_empty() {
         let reason = "no computer of the cluster shares a model for chats".to_owned();
         return Err(ErrorCode::Unavailable { reason }.into());
     }
+
+    // If there are more answers than models, the models take turns.
     let participants = models.iter().cycle().take(answers).map(|model| format!("{MODEL}{model}"));
     let early = if all == Some(true) { "no" } else { "yes" };
     let session = StartSession {
@@ -80,6 +87,7 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
         wait_ms,
         ..StartSession::default()
     };
+
     super::start(caller, session).await
 }
 
@@ -87,33 +95,41 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
 fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
     let mut candidates = Vec::new();
     for (model, (_, agents)) in sessions.models.list() {
-        candidates.extend(agents.iter().filter_map(|agent| {
-            let node = sessions.agent_instance(agent)?.node;
-            let standing = sessions.models.standing(agent, &model)?;
-            Some(ModelCandidate {
+        for agent in &agents {
+            let Some(instance) = sessions.agent_instance(agent) else { continue };
+            let Some(standing) = sessions.models.standing(agent, &model) else { continue };
+
+            let node = instance.node;
+            candidates.push(ModelCandidate {
                 node,
                 model: model.clone(),
                 is_used: standing.tokens_per_s.is_some(),
                 is_reserved: sessions.is_reserved(node, &model),
                 facts: standing.facts,
-            })
-        }));
+            });
+        }
     }
     candidates
 }
 
-/// Returns one chat model for each computer, so that no computer loads several: a loaded one, else
-/// one that was used before, else the smallest.
+/// Returns one chat model for each computer, so that no computer has to load several. A loaded
+/// model is preferred, then a model that was used before, then the smallest.
 fn choose(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
     candidates.retain(|candidate| !candidate.facts.is_hosted && can_chat(&candidate.model));
-    // If all models are reserved, their refusals name the end of the reservation.
+
+    // If all models are reserved, they are asked anyway, because their refusals tell the user when
+    // the reservation ends.
     if candidates.iter().any(|candidate| !candidate.is_reserved) {
         candidates.retain(|candidate| !candidate.is_reserved);
     }
-    candidates.sort_by_key(|ModelCandidate { node, facts, is_used, .. }| {
-        (*node, facts.is_loaded == Some(false), !is_used, facts.size_mib)
+
+    // Sort the best model of each node to the front, and drop the node's other models.
+    candidates.sort_by_key(|candidate| {
+        let needs_loading = candidate.facts.is_loaded == Some(false);
+        (candidate.node, needs_loading, !candidate.is_used, candidate.facts.size_mib)
     });
     candidates.dedup_by_key(|candidate| candidate.node);
+
     candidates.into_iter().map(|candidate| candidate.model).collect()
 }
 

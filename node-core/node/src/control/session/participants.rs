@@ -1,4 +1,7 @@
-//! Participants as people write them: `NAME`, `model:NAME` and `person:COMPUTER`.
+//! Parses participants as people write them: `NAME`, `model:NAME` and `person:COMPUTER`.
+//!
+//! Within a session, every participant needs a distinct `Name`. An agent has one already. Models
+//! and people get a derived name, such as `model/qwen3-8b` or `person/attic`.
 
 use covey_cluster_logic::sessions::ParticipantKind;
 use covey_types::{Name, NodeId};
@@ -13,8 +16,21 @@ const ANYONE: &str = "anyone";
 /// is left for the namespace and a number.
 const MAX_STEM_LEN: usize = 48;
 
-/// Name of a participant in the session, and its kind unless it is an agent.
-pub(super) type NamedParticipant = (Name, Option<ParticipantKind>);
+/// Participant with the name that it has in the session.
+pub(super) struct NamedParticipant {
+    pub(super) name: Name,
+    /// Model or person behind the name; `None` for an agent.
+    pub(super) kind: Option<ParticipantKind>,
+}
+
+impl NamedParticipant {
+    /// Returns `true` if the person at `node` could also answer as this participant. `None` stands
+    /// for anyone.
+    fn overlaps_person(&self, node: Option<NodeId>) -> bool {
+        let Some(ParticipantKind::Person { node: own_node }) = &self.kind else { return false };
+        own_node.is_none() || node.is_none() || *own_node == node
+    }
+}
 
 /// Resolves participants; `members` lists the ids and names of the nodes that may answer. A model
 /// may be listed several times, and then gets the names `model/NAME`, `model/NAME.2`, and so on.
@@ -24,40 +40,50 @@ pub(super) fn resolve(
 ) -> Result<Vec<NamedParticipant>, String> {
     let mut participants: Vec<NamedParticipant> = Vec::new();
     for text in texts {
-        let (namespace, label, kind) = if let Some(model) = text.strip_prefix(MODEL) {
+        let (stem, kind) = if let Some(model) = text.strip_prefix(MODEL) {
             if model.is_empty() {
                 return Err(format!("`{MODEL}` needs the name of a model"));
             }
+
             let label = model.strip_suffix(":latest").unwrap_or(model);
-            ("model", label, ParticipantKind::Model { model: model.to_owned() })
+            (format!("model/{}", slug(label)), ParticipantKind::Model { model: model.to_owned() })
         } else if let Some(computer) = text.strip_prefix(PERSON) {
             let (node, label) = find_person(computer, members)?;
-            let overlaps = |(_, kind): &NamedParticipant| {
-                matches!(kind, Some(ParticipantKind::Person { node: other })
-                    if *other == node || other.is_none() || node.is_none())
-            };
-            if participants.iter().any(overlaps) {
+            if participants.iter().any(|other| other.overlaps_person(node)) {
                 return Err(format!("with {text}, one person could answer twice"));
             }
-            ("person", label, ParticipantKind::Person { node })
+
+            (format!("person/{}", slug(label)), ParticipantKind::Person { node })
         } else {
             let name = Name::new(text).map_err(|error| format!("participant {text:?}: {error}"))?;
-            participants.push((name, None));
+            participants.push(NamedParticipant { name, kind: None });
             continue;
         };
-        let stem = format!("{namespace}/{}", slug(label));
-        let numbered = (2..=texts.len()).map(|number| format!("{stem}.{number}"));
-        let name = [stem.clone()]
-            .into_iter()
-            .chain(numbered)
-            .filter_map(|name| Name::new(&name).ok())
-            .find(|name| participants.iter().all(|(taken, _)| taken != name));
-        participants.push((name.ok_or_else(|| format!("{text} has no free name"))?, Some(kind)));
+
+        let Some(name) = free_name(&stem, texts.len(), &participants) else {
+            return Err(format!("{text} has no free name"));
+        };
+        participants.push(NamedParticipant { name, kind: Some(kind) });
     }
+
     Ok(participants)
 }
 
-/// Returns the node and the name of a computer that is given by name or id.
+/// Returns the first of the names `stem`, `stem.2`, `stem.3` and so on that is not yet taken.
+fn free_name(stem: &str, max_number: usize, taken: &[NamedParticipant]) -> Option<Name> {
+    for number in 1..=max_number {
+        let candidate = if number == 1 { stem.to_owned() } else { format!("{stem}.{number}") };
+        if let Ok(name) = Name::new(&candidate)
+            && taken.iter().all(|participant| participant.name != name)
+        {
+            return Some(name);
+        }
+    }
+    None
+}
+
+/// Returns the node and the name of a computer that is given by name or id. The node is `None` for
+/// `anyone`.
 fn find_person<'a>(
     computer: &str,
     members: &'a [(NodeId, String)],
@@ -65,10 +91,10 @@ fn find_person<'a>(
     if computer == ANYONE {
         return Ok((None, ANYONE));
     }
-    let is_meant = |(id, name): &&(NodeId, String)| {
+
+    let mut matches = members.iter().filter(|(id, name)| {
         name.eq_ignore_ascii_case(computer) || Name::from_node_id(*id).as_str() == computer
-    };
-    let mut matches = members.iter().filter(is_meant);
+    });
     match (matches.next(), matches.next()) {
         (Some((id, name)), None) => Ok((Some(*id), name.as_str())),
         (Some(_), Some(_)) => Err(format!("several computers are called {computer}: state the id")),
@@ -79,12 +105,16 @@ fn find_person<'a>(
 /// Converts the name of a model or a computer to the part of a name after the namespace.
 fn slug(label: &str) -> String {
     let last_part = label.rsplit('/').next().unwrap_or_default();
-    let convert = |character: char| match character.to_ascii_lowercase() {
-        kept @ ('a'..='z' | '0'..='9' | '.' | '_') => kept,
-        _ => '-',
-    };
-    let characters = last_part.chars().skip_while(|character| !character.is_ascii_alphanumeric());
-    let slug: String = characters.map(convert).take(MAX_STEM_LEN).collect();
+    let slug: String = last_part
+        .chars()
+        .skip_while(|character| !character.is_ascii_alphanumeric())
+        .map(|character| match character.to_ascii_lowercase() {
+            kept @ ('a'..='z' | '0'..='9' | '.' | '_') => kept,
+            _ => '-',
+        })
+        .take(MAX_STEM_LEN)
+        .collect();
+
     if slug.is_empty() { "unnamed".to_owned() } else { slug }
 }
 
@@ -112,6 +142,6 @@ mod tests {
     fn names_of(texts: &[&str]) -> Result<String, String> {
         let texts: Vec<String> = texts.iter().map(|text| (*text).to_owned()).collect();
         let participants = resolve(&texts, &[(NodeId([1; 32]), "Attic".to_owned())])?;
-        Ok(participants.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(" "))
+        Ok(participants.iter().map(|named| named.name.as_str()).collect::<Vec<_>>().join(" "))
     }
 }

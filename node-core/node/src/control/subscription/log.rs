@@ -1,9 +1,9 @@
-//! Log lines of an agent, wherever the agent runs.
+//! Feed of the log lines of an agent, wherever the agent runs.
+//!
+//! The feed polls the agent's node for its latest lines, and sends the lines that the subscriber
+//! has not seen. An agent may move, so the position in the log is kept for each node separately.
 
-use std::{
-    collections::{BTreeMap, btree_map::Entry},
-    time::Duration,
-};
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
     Name, NodeId, Wall,
@@ -36,12 +36,21 @@ pub(super) struct LogFeed {
     next_read_at: Instant,
 }
 
-/// Position of a subscriber in a log; `None` before the snapshot.
-///
-/// Maps each node to the last line sent from that node, and to the highest timestamp among the
-/// lines sent from it.
+/// Position of a subscriber in a log.
 #[derive(Debug, Default)]
-pub(in crate::control) struct LogTail(Option<BTreeMap<Option<NodeId>, (LogLine, Wall)>>);
+pub(in crate::control) struct LogTail {
+    has_sent_snapshot: bool,
+    /// Position in the lines of each node.
+    positions: BTreeMap<Option<NodeId>, NodePosition>,
+}
+
+/// Position of a subscriber in the lines that one node has written.
+#[derive(Debug)]
+struct NodePosition {
+    last_sent: LogLine,
+    /// Highest timestamp among the sent lines.
+    latest_time: Wall,
+}
 
 impl LogFeed {
     /// Interval between reads of the log.
@@ -60,6 +69,7 @@ impl LogFeed {
             sleep_until(self.next_read_at).await;
             let lines = self.read(node).await;
             self.next_read_at = Instant::now() + Self::LOG_INTERVAL;
+
             if let Some(frame) = self.frame(lines.map_err(log_error)) {
                 return frame;
             }
@@ -73,7 +83,7 @@ impl LogFeed {
     /// lost.
     async fn read(&mut self, node: &NodeHandle) -> Result<Vec<LogLine>, AgentCallError> {
         let mut source = None;
-        if self.tail.0.is_some() {
+        if self.tail.has_sent_snapshot {
             let recent_lines = match node.recent_logs(&self.name, Self::LOG_LINES).await {
                 // These errors are temporary: the agent is about to restart elsewhere, or its node
                 // will respond again. The next read tries again.
@@ -85,11 +95,14 @@ impl LogFeed {
                 ) => return Ok(Vec::new()),
                 recent_lines => recent_lines?,
             };
+
             source = recent_lines.last().and_then(|line| line.node);
-            if source.is_none() || source == self.source {
+            let has_moved = source.is_some() && source != self.source;
+            if !has_moved {
                 return Ok(recent_lines);
             }
         }
+
         let (lines, _) = node.logs(&self.name, Self::LOG_LINES, &LogFilter::default()).await?;
         self.source = source.or_else(|| lines.last()?.node);
         Ok(lines)
@@ -101,10 +114,12 @@ impl LogFeed {
         match page {
             Ok(lines) => {
                 self.last_error = None;
+
                 let changes = self.tail.advance(&lines);
-                let should_send =
-                    !changes.is_empty() || Instant::now() >= self.frames.keep_alive_at;
-                should_send.then(|| self.frames.frame(changes))
+                if changes.is_empty() && Instant::now() < self.frames.keep_alive_at {
+                    return None;
+                }
+                Some(self.frames.frame(changes))
             }
             Err(error) if self.last_error.as_ref() == Some(&error) => None,
             Err(error) => {
@@ -119,28 +134,34 @@ impl LogTail {
     /// Returns the lines that are new or have changed since the last call. The first call returns a
     /// snapshot.
     pub(in crate::control) fn advance(&mut self, lines: &[LogLine]) -> RowChanges {
-        let is_snapshot = self.0.is_none();
-        let last_sent = self.0.get_or_insert_default();
-        let is_new = |line: &&LogLine| match last_sent.entry(line.node) {
-            Entry::Vacant(entry) => {
-                entry.insert(((*line).clone(), line.at));
-                true
-            }
-            Entry::Occupied(mut occupied) => {
-                let (last, latest_time) = occupied.get_mut();
-                // The timestamp is compared too, because sequence numbers decrease if the node
-                // restarted with a clock that was set back.
-                let is_new = line.seq > last.seq
-                    || line.at > *latest_time
-                    || line.position() == last.position() && **line != *last;
-                if is_new {
-                    (*last, *latest_time) = ((*line).clone(), line.at.max(*latest_time));
-                }
-                is_new
-            }
-        };
-        let rows = lines.iter().filter(is_new).map(rows::row).collect();
-        RowChanges { rows, is_snapshot, ..RowChanges::default() }
+        let is_snapshot = !self.has_sent_snapshot;
+        self.has_sent_snapshot = true;
+
+        let mut new_rows = Vec::new();
+        for line in lines {
+            let latest_time = match self.positions.get(&line.node) {
+                None => line.at,
+                Some(position) if position.is_unsent(line) => line.at.max(position.latest_time),
+                Some(_) => continue,
+            };
+
+            self.positions.insert(line.node, NodePosition { last_sent: line.clone(), latest_time });
+            new_rows.push(rows::row(line));
+        }
+
+        RowChanges { rows: new_rows, is_snapshot, ..RowChanges::default() }
+    }
+}
+
+impl NodePosition {
+    /// Returns `true` if `line` follows the last sent line, or is a changed version of that line.
+    fn is_unsent(&self, line: &LogLine) -> bool {
+        // The timestamp is compared too, because sequence numbers decrease if the node restarted
+        // with a clock that was set back.
+        let is_later = line.seq > self.last_sent.seq || line.at > self.latest_time;
+        let has_changed = line.position() == self.last_sent.position() && *line != self.last_sent;
+
+        is_later || has_changed
     }
 }
 

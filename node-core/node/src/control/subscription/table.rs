@@ -1,4 +1,7 @@
-//! Subscriptions to topics whose rows are part of the views. Changes appear with the next view.
+//! Feed of the topics whose rows are part of the views, such as the nodes and the agents.
+//!
+//! The node publishes all views together whenever one of them changes. The feed compares the newest
+//! views with the views that it sent last, and limits the rate of its frames.
 
 use std::{sync::Arc, time::Duration};
 
@@ -25,6 +28,7 @@ pub(in crate::control) struct TableFeed {
     views: watch::Receiver<Arc<Views>>,
     /// Last sent view.
     last_sent: Option<Arc<Views>>,
+    /// Numeric changes of the rows that the subscriber does not see.
     deferred: DeferredChanges,
     /// `true` if the views must be compared with `last_sent` without waiting for a change.
     changed: bool,
@@ -66,14 +70,19 @@ impl TableFeed {
                     Ok(changed) => changed.ok()?,
                     Err(Elapsed { .. }) => return Some(self.frames.frame(RowChanges::default())),
                 }
+
+                // A field remembers the change, because the caller may cancel the sleep below.
                 self.changed = true;
             }
+
             sleep_until(self.next_check_at).await;
             let views = Arc::clone(&self.views.borrow_and_update());
             self.changed = false;
+
             let changes = rows::changes(&self.topic, self.last_sent.as_deref(), &views);
             let changes = self.deferred.filter(changes);
             self.last_sent = Some(views);
+
             if changes.is_empty() {
                 self.next_check_at = Instant::now() + Self::CHECK_INTERVAL;
             } else {

@@ -45,9 +45,12 @@ pub(crate) async fn preview(
 ) -> ApiResult<Vec<PreviewView>> {
     /// Default number of tasks.
     const DEFAULT_BURST: u32 = 100;
+
     let PreviewBalancer { capabilities, strategy, burst } = request;
     let burst = up_to("burst", burst.unwrap_or(DEFAULT_BURST), Tasks::MAX_BURST)?;
     let queue = super::queue(&capabilities)?;
+
+    // `None` stands for the current strategy.
     let strategies = vec![None, Some(strategy)];
     Ok(control.caller.task_client.preview(queue, strategies, burst).await?)
 }

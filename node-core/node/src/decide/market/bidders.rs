@@ -10,7 +10,7 @@ mod round;
 
 use std::collections::BTreeMap;
 
-use covey_cluster_logic::market::{Economics, auction::AuctionPhase};
+use covey_cluster_logic::market::auction::AuctionPhase;
 use covey_os::task::reap;
 use covey_runner::Host;
 use tokio::task::{AbortHandle, JoinSet};
@@ -40,9 +40,11 @@ impl AuctionBidder {
     /// phase has ended.
     pub(super) fn update_rounds(&mut self) {
         reap(&mut self.running);
+
         let soliciting =
             self.market.read_local(|economics, _| economics.auctions().soliciting().clone());
         let Some(soliciting) = soliciting else { return };
+
         let count_before = self.tasks.len();
         self.tasks.retain(|key, task| {
             // A task ends early if there is no Raft group. Removing it lets the loop below start it
@@ -56,12 +58,13 @@ impl AuctionBidder {
         if self.tasks.len() < count_before {
             self.delete_closed_openings();
         }
-        for key in soliciting {
+
+        for (auction, phase) in soliciting {
             if self.tasks.len() >= Self::MAX_CONCURRENT {
                 return;
             }
-            self.tasks.entry(key).or_insert_with(|| {
-                spawn_phase_task(&mut self.running, &self.market, &self.host, key)
+            self.tasks.entry((auction, phase)).or_insert_with(|| {
+                spawn_phase_task(&mut self.running, &self.market, &self.host, auction, phase)
             });
         }
     }
@@ -69,11 +72,13 @@ impl AuctionBidder {
     /// Deletes the sealed openings of closed auctions.
     fn delete_closed_openings(&self) {
         let Some(cluster) = self.market.cluster() else { return };
-        let has_closed = |auction| {
-            let is_closed = |economics: &Economics, _| economics.auctions().has_closed(auction);
-            self.market.read_local(is_closed) == Some(true)
-        };
-        self.market.sealed_bids().delete_where(cluster, has_closed);
+
+        self.market.sealed_bids().delete_where(cluster, |auction| {
+            // Without a Raft group, the state of the auction is unknown, so its opening is kept.
+            self.market
+                .read_local(|economics, _| economics.auctions().has_closed(auction))
+                .unwrap_or(false)
+        });
     }
 }
 
@@ -82,12 +87,15 @@ fn spawn_phase_task(
     tasks: &mut JoinSet<()>,
     market: &Market,
     host: &Host,
-    (auction, phase): (u64, AuctionPhase),
+    auction: u64,
+    phase: AuctionPhase,
 ) -> AbortHandle {
     let market = market.clone();
     let host = host.clone();
+
     if phase == AuctionPhase::Revealing {
-        return tasks.spawn(opening::reveal_all(market, host, auction));
+        tasks.spawn(opening::reveal_all(market, host, auction))
+    } else {
+        tasks.spawn(round::bid(market, host, auction))
     }
-    tasks.spawn(round::bid(market, host, auction))
 }

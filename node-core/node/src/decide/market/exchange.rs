@@ -1,4 +1,8 @@
 //! Access to the ledger and the auctions for commands, agents and tasks of this node.
+//!
+//! [`Market`] proposes commands to the Raft log, and reads `Economics`, the part of the cluster
+//! state that holds the ledger and the auctions. Before it proposes an offer, it makes the checks
+//! that only the bidder's own node can make.
 
 use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
@@ -93,16 +97,13 @@ impl Market {
         key: Option<IdempotencyKey>,
     ) -> Result<EconomicsResponse, ProposeError> {
         let group = self.primitives.wait_for_group().await?;
-        let timeout = PROPOSE_TIMEOUT;
-        let response = group.propose(command.into(), key, timeout).await?;
-        if let ApplyResponse::Economics(economics_response) = response {
-            Ok(economics_response)
-        } else {
-            Err(ProposeError::Unknown)
+        match group.propose(command.into(), key, PROPOSE_TIMEOUT).await? {
+            ApplyResponse::Economics(response) => Ok(response),
+            _ => Err(ProposeError::Unknown),
         }
     }
 
-    /// Reads the economics and the Raft clock in nanoseconds.
+    /// Calls `read` with the state of the market, and the Raft clock in nanoseconds.
     ///
     /// # Errors
     ///
@@ -122,15 +123,20 @@ impl Market {
         read: impl FnOnce(&ClusterState, u64) -> T,
     ) -> Result<T, ProposeError> {
         let clock = self.primitives.wait_for_group().await?.raft_clock();
-        let read = |state: &ClusterState| read(state, clock.max(state.clock()));
-        Ok(self.primitives.read_all(freshness, read).await?.0)
+        let (value, _) = self
+            .primitives
+            .read_all(freshness, |state: &ClusterState| read(state, clock.max(state.clock())))
+            .await?;
+        Ok(value)
     }
 
     /// Reads the local replica; returns `None` without a Raft group.
     pub(super) fn read_local<T>(&self, read: impl FnOnce(&Economics, u64) -> T) -> Option<T> {
         let group = self.primitives.group().ok()?;
         let clock = group.raft_clock();
-        Some(group.read_local(|state| read(state.economics(), clock.max(state.clock()))).0)
+        let (value, _) =
+            group.read_local(|state| read(state.economics(), clock.max(state.clock())));
+        Some(value)
     }
 
     /// Subscribes to applied market entries; returns `None` without a Raft group.
@@ -145,7 +151,11 @@ impl Market {
     /// Begins the default allowance of this node's user, unless that user ever had one.
     pub(crate) async fn begin_allowance(&self) -> Result<(), ProposeError> {
         let account = Account::Owner(self.node());
-        if self.read_local(|economics, _| economics.allowances().contains(&account)) != Some(true) {
+        let has_allowance = self
+            .read_local(|economics, _| economics.allowances().contains(&account))
+            .unwrap_or(false);
+
+        if !has_allowance {
             self.propose(AllowanceCommand::Begin, None).await?;
         }
         Ok(())
@@ -155,8 +165,8 @@ impl Market {
     ///
     /// # Errors
     ///
-    /// [`MarketError`]. Missing capabilities and early reveals are rejected locally, before any other
-    /// node sees the offer.
+    /// [`MarketError`]. Missing capabilities and early reveals are rejected locally, before any
+    /// other node sees the offer.
     pub(crate) async fn offer(
         &self,
         party: &TradingParty,
@@ -176,7 +186,9 @@ impl Market {
         else {
             return Err(ProposeError::Unknown.into());
         };
-        Ok(results.pop().ok_or(ProposeError::Unknown)??)
+
+        let result = results.pop().ok_or(ProposeError::Unknown)?;
+        Ok(result?)
     }
 
     /// Commits to a sealed bid, after storing its opening, if given.
@@ -188,10 +200,12 @@ impl Market {
         opening: Option<BidOpening>,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
+        // The opening is stored first, because a bid cannot be revealed without it.
         if let Some(opening) = opening {
             let cluster = self.cluster().ok_or(ProposeError::NoLeader)?;
             self.sealed_bids.store(cluster, number, &commitment, &opening).await?;
         }
+
         self.offer(party, number, AuctionOffer::Commit(commitment), key).await
     }
 
@@ -205,19 +219,28 @@ impl Market {
     ) -> Result<(), MarketError> {
         let rejection = self.read_local(|economics, _| {
             let auction = economics.auctions().get(number)?;
-            let capability = auction.qualification.capability.as_ref();
-            if let Some(capability) =
-                capability.filter(|capability_name| !party.is_capable(capability_name))
+
+            if let Some(capability) = &auction.qualification.capability
+                && !party.is_capable(capability)
             {
-                let account: Account = party.party().account(self.node());
+                let account = party.party().account(self.node());
                 let capability = capability.clone();
                 return Some(auction::AuctionError::NotCapable { account, capability });
             }
+
+            // Even a refused proposal would show the amount of a sealed bid to other nodes.
             let is_open = auction.phase == auction::AuctionPhase::Open;
             let is_reveal = matches!(offer, AuctionOffer::Reveal { .. });
-            (is_open && is_reveal)
-                .then_some(auction::AuctionError::RevealNotStarted { auction: number })
+            if is_open && is_reveal {
+                return Some(auction::AuctionError::RevealNotStarted { auction: number });
+            }
+
+            None
         });
-        rejection.flatten().map_or(Ok(()), |error| Err(error.into()))
+
+        match rejection.flatten() {
+            Some(error) => Err(error.into()),
+            None => Ok(()),
+        }
     }
 }

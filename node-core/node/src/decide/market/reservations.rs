@@ -1,10 +1,13 @@
-//! Steward of reservations: reports the availability of their targets at the times that the
-//! replicated state demands.
+//! Reports whether the targets of reservations are available.
+//!
+//! A reservation gives one user, its *holder*, a target such as a computer for a span of time. The
+//! replicated state cannot observe the target, so it plans the times at which it needs a report.
+//! Each report comes from the *steward* of the reservation, a live member chosen by hashing.
 
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    cluster_state::{ClusterState, StatePart},
+    cluster_state::StatePart,
     market::{
         EconomicsCommand,
         reservation::{ReservationCommand, ReservationTarget, ReservationView, Reservations},
@@ -38,6 +41,7 @@ async fn run(base: Base, gateway: Gateway) {
     let mut stewardship = base.stewardship(StatePart::Economics);
     loop {
         let pause = report_due(&base, &stewardship, &gateway).await;
+
         tokio::select! {
             is_running = stewardship.changed() => if !is_running { return },
             () = sleep(pause.unwrap_or_default()), if pause.is_some() => {}
@@ -46,28 +50,35 @@ async fn run(base: Base, gateway: Gateway) {
     }
 }
 
-/// Makes the due reports, and returns the time until the next check; `None` if no report is planned.
+/// Makes the due reports. Returns the time until the next check; `None` if no report is planned.
 async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -> Option<Duration> {
-    let read_schedule = |state: &ClusterState| state.economics().reservations().schedule();
-    let Some(mut schedule) = stewardship.read_local(read_schedule) else {
-        // The end of a replay of the log signals no change.
+    let schedule = stewardship.read_local(|state| state.economics().reservations().schedule());
+    let Some(mut schedule) = schedule else {
+        // The log may still be replaying. No change is signalled when that ends, so poll.
         return Some(MAX_CHECK_INTERVAL);
     };
+
     schedule
         .retain(|(_, view)| stewardship.is_steward(&Reservations::steward_key(view.reservation)));
+
     let now = clock::wall();
     for (at, view) in &schedule {
         if *at > now {
             continue;
         }
+
         let is_available = is_available(base, stewardship, gateway, view).await;
         let report = ReservationCommand::Report { reservation: view.reservation, is_available };
         if let Err(error) = stewardship.propose(EconomicsCommand::from(report), None).await {
             tracing::debug!(reservation = view.reservation, %error, "report was not committed");
         }
     }
+
     let next = schedule.iter().map(|(at, _)| *at).min()?;
-    Some(if next <= now { REPORT_PAUSE } else { next.since(now).min(MAX_CHECK_INTERVAL) })
+    if next <= now {
+        return Some(REPORT_PAUSE);
+    }
+    Some(next.since(now).min(MAX_CHECK_INTERVAL))
 }
 
 /// Returns `true` if the holder can use the target now.
@@ -81,8 +92,13 @@ async fn is_available(
     let ReservationTarget::Computer(id) = *target else {
         return gateway.serves_holder(target, &Account::Owner(view.holder));
     };
-    let takes_jobs = move |node: &Node| {
+    if !stewardship.can_run_programs(id) {
+        return false;
+    }
+
+    // A computer that is cordoned or draining takes no jobs.
+    let takes_jobs = base.requests.read(move |node: &Node| {
         node.nodes().iter().any(|member| member.id == id && member.scheduling.is_none())
-    };
-    stewardship.can_run_programs(id) && base.requests.read(takes_jobs).await.unwrap_or(false)
+    });
+    takes_jobs.await.unwrap_or(false)
 }

@@ -1,6 +1,10 @@
-//! Storage of sealed-bid openings for this node's user: one private file each.
+//! Stores the openings of the sealed bids of this node's user, in one private file each.
+//!
+//! A sealed bid enters the Raft log only as a commitment. Its *opening*, the amount and the nonce,
+//! must stay secret until the reveal phase, and must survive a restart of the node.
 
 use std::{
+    ffi::OsStr,
     fs, io,
     path::{Path, PathBuf},
     sync::Arc,
@@ -43,8 +47,10 @@ impl SealedBidStore {
     ) -> io::Result<()> {
         let path = self.path(cluster, auction, commitment);
         let bytes = serde_json::to_vec(opening)?;
-        let write = move || volume::replace_private(&path, &bytes);
-        tokio::task::spawn_blocking(write).await.map_err(io::Error::other)?
+
+        tokio::task::spawn_blocking(move || volume::replace_private(&path, &bytes))
+            .await
+            .map_err(io::Error::other)?
     }
 
     /// Returns the opening of a commitment, if stored.
@@ -62,11 +68,10 @@ impl SealedBidStore {
     pub(super) fn delete_where(&self, cluster: ClusterId, is_closed: impl Fn(u64) -> bool) {
         let prefix = format!("{}-", hex(&cluster.0));
         let Ok(files) = fs::read_dir(&self.folder) else { return };
+
         for file in files.flatten() {
-            let name = file.file_name();
-            let rest = name.to_str().and_then(|name| name.strip_prefix(&prefix));
-            let auction = rest.and_then(|rest| rest.split('-').next()?.parse().ok());
-            if auction.is_some_and(&is_closed)
+            if let Some(auction) = auction_of(&file.file_name(), &prefix)
+                && is_closed(auction)
                 && let Err(error) = fs::remove_file(file.path())
             {
                 tracing::warn!(%error, "cannot delete the opening of a closed auction");
@@ -79,4 +84,11 @@ impl SealedBidStore {
         let commitment = hex(commitment);
         self.folder.join(format!("{cluster}-{auction}-{commitment}"))
     }
+}
+
+/// Returns the number of the auction in the name of an opening's file; `None` if the name does not
+/// start with `cluster_prefix`.
+fn auction_of(file_name: &OsStr, cluster_prefix: &str) -> Option<u64> {
+    let rest = file_name.to_str()?.strip_prefix(cluster_prefix)?;
+    rest.split('-').next()?.parse().ok()
 }

@@ -1,9 +1,10 @@
 //! Steward of auctions and holds: proposes reveal phases, auction ends and hold releases at their
 //! deadlines.
 //!
-//! The steward is stateless: deadlines are read from the replicated state, which also decides
-//! whether a deadline has passed. A successor therefore continues after a failure, and concurrent
-//! stewards repeat no action.
+//! A *hold* is an amount of credits reserved for one purpose, and the *steward* of an auction or a
+//! hold is the live member that hashing selects for it. The steward is stateless: deadlines are
+//! read from the replicated state, which also decides whether a deadline has passed. A successor
+//! therefore continues after a failure, and concurrent stewards repeat no action.
 
 use std::time::Duration;
 
@@ -41,6 +42,7 @@ async fn run(mut stewardship: Stewardship, market: Market, host: Host) {
         let checked_at = Instant::now();
         bidders.update_rounds();
         let next_check_in = propose_due(&stewardship).await;
+
         // Waits briefly, so that a burst of changes causes only one check.
         sleep_until(checked_at + BATCH_DELAY).await;
         tokio::select! {
@@ -58,6 +60,7 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
     let clock = stewardship.clock();
     let due = stewardship.read_local(|state| state.economics().due(clock)).unwrap_or_default();
     let own_actions = due.proposals.into_iter().filter(|(key, _)| stewardship.is_steward(key));
+
     let failed = stream::iter(own_actions)
         .map(|(_, command)| propose(stewardship, command))
         .buffer_unordered(MAX_CONCURRENT)
@@ -66,23 +69,26 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
     if failed {
         return RETRY_DELAY;
     }
-    due.next.map_or(MAX_CHECK_INTERVAL, |at| {
-        Duration::from_nanos(at.saturating_sub(clock)).min(MAX_CHECK_INTERVAL)
-    })
+
+    let Some(next_deadline) = due.next else { return MAX_CHECK_INTERVAL };
+    Duration::from_nanos(next_deadline.saturating_sub(clock)).min(MAX_CHECK_INTERVAL)
 }
 
-/// Returns `false` if the proposal must be repeated.
+/// Proposes a due command. Returns `false` if the proposal must be repeated.
 async fn propose(stewardship: &Stewardship, command: EconomicsCommand) -> bool {
     let description = format!("{command:?}");
     match stewardship.propose(Proposal::Economics(command), None).await {
         Ok(_) => true,
         Err(ProposeError::Refused(ApplyError::Economics(refused))) => {
             tracing::debug!(act = description, %refused, "due command was rejected");
-            !matches!(
+
+            // The leader's clock may not have reached the deadline yet. Any other refusal is final.
+            let is_too_early = matches!(
                 refused,
                 EconomicsError::Auction(auction::AuctionError::TooEarly { .. })
                     | EconomicsError::Ledger(ledger::LedgerError::TooEarly { .. })
-            )
+            );
+            !is_too_early
         }
         Err(error) => {
             tracing::debug!(act = description, %error, "due command was not committed");

@@ -1,8 +1,8 @@
-//! Turn of a model in a session.
+//! Asks a language model for its response in one round of a session.
 //!
 //! Most servers refuse a prompt that exceeds their context. Ollama drops a part of it, and reports
 //! that only by the number of tokens. An answer to such a prompt must not count, so a suspicious
-//! number is checked by a second, longer chat: its number grows only if the prompt fits.
+//! number is checked by a second, longer chat, whose count is higher only if the prompt fits.
 
 use std::time::Duration;
 
@@ -41,7 +41,7 @@ pub(super) struct ModelTurn {
     pub(super) account: Account,
     pub(super) model: String,
     pub(super) request: SessionRequest,
-    /// Share of the budget, for prompt and answer.
+    /// This model's share of the session's budget, for prompt and answer together.
     pub(super) max_tokens: Option<u64>,
     /// Maximum length of the response in bytes.
     pub(super) max_answer_len: usize,
@@ -60,6 +60,7 @@ impl ModelTurn {
     ) -> Result<ParticipantAnswer, ParticipantFailure> {
         let mut chat = prompt::chat(&self.model, participant.as_str(), &self.request, subject);
         let prompt_bytes = prompt_bytes(&chat);
+
         if let Some(share) = self.max_tokens {
             // A prompt has at most one token for each byte.
             let rest = share.saturating_sub(prompt_bytes + TEMPLATE_TOKENS);
@@ -69,13 +70,18 @@ impl ModelTurn {
             }
             set(&mut chat, "max_tokens", rest.min(MAX_ANSWER_TOKENS).into());
         }
+
         let reply =
             self.send(&chat, &self.spread).await.map_err(|error| declined(&error.to_string()))?;
         let mut tokens = reply.input_tokens.saturating_add(reply.output_tokens);
-        if may_be_cut(prompt_bytes, reply.input_tokens, self.context_tokens(&reply.server.agent)) {
+
+        let context_tokens = self.context_tokens(&reply.server.agent);
+        if may_be_cut(prompt_bytes, reply.input_tokens, context_tokens) {
             tokens = tokens.saturating_add(self.check_prompt_fits(chat, &reply).await?);
         }
-        let tokens = (tokens > 0).then_some(tokens);
+
+        // A count of zero means that the server states no usage.
+        let tokens = if tokens == 0 { None } else { Some(tokens) };
         match prompt::response(&self.request, &reply.text, tokens, self.max_answer_len) {
             Ok(response) => {
                 let node = reply.server.node;
@@ -86,6 +92,7 @@ impl ModelTurn {
         }
     }
 
+    /// Sends a chat, and repeats it after transient errors.
     async fn send(&self, chat: &Value, spread: &Spread) -> Result<ChatReply, ChatError> {
         for _ in 1..MAX_ATTEMPTS {
             match self.gateway.chat(chat, self.account.clone(), Some(spread)).await {
@@ -93,6 +100,8 @@ impl ModelTurn {
                 result => return result,
             }
         }
+
+        // The result of the last attempt counts, whatever it is.
         self.gateway.chat(chat, self.account.clone(), Some(spread)).await
     }
 
@@ -108,6 +117,7 @@ impl ModelTurn {
             messages.push(json!({ "role": "assistant", "content": "{}" }));
             messages.push(json!({ "role": "user", "content": "Again." }));
         }
+
         let same_server = Spread::confined_to(reply.server.agent.clone());
         let reason = match self.send(&chat, &same_server).await {
             Ok(longer) if longer.input_tokens > reply.input_tokens => {
@@ -120,50 +130,77 @@ impl ModelTurn {
             Err(error) if is_outage(&error) => {
                 format!("the server failed before it confirmed the whole subject: {error}")
             }
-            // This server refuses chats, and so would have refused a prompt that is too long.
+            // This server refuses a chat rather than cutting it, so it has read the first prompt in
+            // full.
             Err(_) => return Ok(0),
         };
+
         Err(ParticipantFailure::NotAsked { reason: Excerpt::new(&reason).into() })
     }
 
     /// Returns the length of the model's context on a server, if the server states it.
     fn context_tokens(&self, server: &Name) -> Option<u64> {
-        let ids = [self.model.clone(), format!("{}:latest", self.model)];
-        let standing = ids.iter().find_map(|id| self.models.standing(server, id))?;
+        let standing = self
+            .models
+            .standing(server, &self.model)
+            .or_else(|| self.models.standing(server, &format!("{}:latest", self.model)))?;
         standing.facts.context_tokens.map(u64::from)
     }
 }
 
-/// Returns `true` if a prompt has too few tokens for its length, or about as many as the context or
-/// its half, to which Ollama cuts a prompt. Ollama states a context only some seconds after it has
-/// loaded the model, so all round numbers count as well.
+/// Returns `true` if the server may have cut a prompt of `bytes`, for which it counted `tokens`.
 fn may_be_cut(bytes: u64, tokens: u64, context: Option<u64>) -> bool {
-    let is_near_multiple =
-        |step: u64| tokens.saturating_add(2).checked_rem(step).is_some_and(|rest| rest <= 6);
-    let mut steps = [256, 500].into_iter().chain(context.map(|context| context / 2));
-    tokens >= MIN_CUT_TOKENS
-        && (bytes / tokens >= MAX_BYTES_PER_TOKEN || steps.any(is_near_multiple))
+    if tokens < MIN_CUT_TOKENS {
+        return false;
+    }
+    if bytes / tokens >= MAX_BYTES_PER_TOKEN {
+        return true;
+    }
+
+    // Ollama cuts a prompt to the length of the context, or to half of it.
+    if let Some(context) = context
+        && is_near_multiple(tokens, context / 2)
+    {
+        return true;
+    }
+
+    // Ollama states the context only some seconds after it has loaded the model, so all round
+    // numbers are suspicious as well.
+    is_near_multiple(tokens, 256) || is_near_multiple(tokens, 500)
+}
+
+/// Returns `true` if `tokens` is at most two below or four above a multiple of `step`.
+fn is_near_multiple(tokens: u64, step: u64) -> bool {
+    tokens.saturating_add(2).checked_rem(step).is_some_and(|rest| rest <= 6)
 }
 
 /// Returns `true` if the server was lost, or this node does not know the model yet.
 fn is_transient(error: &ChatError) -> bool {
     const STATUSES: [StatusCode; 3] =
         [StatusCode::NOT_FOUND, StatusCode::BAD_GATEWAY, StatusCode::SERVICE_UNAVAILABLE];
+
     matches!(error, ChatError::Unreadable { .. })
         || matches!(error, ChatError::Refused { status, .. } if STATUSES.contains(status))
 }
 
 /// Returns `true` if an error is about the state of the server, and tells nothing about the chat.
 fn is_outage(error: &ChatError) -> bool {
-    is_transient(error)
-        || matches!(error, ChatError::Refused { status, .. }
-            if status.is_server_error() || *status == StatusCode::TOO_MANY_REQUESTS)
+    if is_transient(error) {
+        return true;
+    }
+
+    let ChatError::Refused { status, .. } = error else { return false };
+    status.is_server_error() || *status == StatusCode::TOO_MANY_REQUESTS
 }
 
+/// Returns the total length of the texts of a chat's messages.
 fn prompt_bytes(chat: &Value) -> u64 {
-    let messages = chat.get("messages").and_then(Value::as_array).into_iter().flatten();
-    let texts = messages.filter_map(|message| message.get("content")?.as_str());
-    texts.map(|text| text.len() as u64).sum()
+    let Some(messages) = chat.get("messages").and_then(Value::as_array) else { return 0 };
+    messages
+        .iter()
+        .filter_map(|message| message.get("content")?.as_str())
+        .map(|text| text.len() as u64)
+        .sum()
 }
 
 fn set(chat: &mut Value, field: &str, value: Value) {

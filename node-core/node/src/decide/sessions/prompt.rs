@@ -1,4 +1,9 @@
-//! Requests of sessions as chats with a JSON schema, and the answers of models as responses.
+//! Translates between the protocols of sessions and the chats of language models.
+//!
+//! A request of a protocol, such as a vote, becomes a chat with a JSON schema for the answer. The
+//! schema has two fields: the model's reasoning, and its conclusion. The text that comes back is
+//! converted to the response that an agent would give. Not every server enforces the schema, so
+//! that conversion is lenient.
 
 use covey_cluster_logic::sessions::{InvalidOption, SessionRequest};
 use serde_json::{Map, Value, json};
@@ -14,6 +19,14 @@ const MAX_TEXT: usize = 1_500;
 /// Maximum length of an answer that is compared with other answers, in characters.
 const MAX_BRIEF_ANSWER: usize = 200;
 
+/// Instruction for a model, and the field in which the model states its conclusion.
+struct Assignment {
+    task: String,
+    field: &'static str,
+    /// JSON schema of `field`.
+    schema: Value,
+}
+
 /// Returns the body of a chat that asks `model` for the response to `request`.
 ///
 /// The prompt names the participant, so that equal models do not count as one conversation.
@@ -23,15 +36,19 @@ pub(super) fn chat(
     request: &SessionRequest,
     subject: &str,
 ) -> Value {
-    let (task, mut properties) = task_and_fields(request);
+    let Assignment { task, field, schema } = assignment(request);
+    let mut properties = Map::new();
+    properties.insert(field.to_owned(), schema);
     let analysis = json!({ "type": "string", "maxLength": MAX_ANALYSIS });
     properties.insert(ANALYSIS.to_owned(), analysis);
+
     let system = format!(
         "You are {participant}, one of several independent participants. {task} Reply with one \
          JSON object. Its first field is \"{ANALYSIS}\": your reasoning in at most three sentences."
     );
     let mut texts = vec![subject.to_owned()];
     texts.extend(request.material());
+
     json!({
         "model": model,
         "messages": [
@@ -45,62 +62,63 @@ pub(super) fn chat(
     })
 }
 
-/// Returns the instruction for a request, and the schemas of the fields that it asks for.
-fn task_and_fields(request: &SessionRequest) -> (String, Map<String, Value>) {
-    let text = |max: usize| json!({ "type": "string", "minLength": 1, "maxLength": max });
-    let choice = |options: Value| json!({ "type": "string", "enum": options });
-    let (task, field, schema) = match request {
-        SessionRequest::Vote { options } => (
-            format!("Vote on the message. The field \"option\" is one of {}.", json!(options)),
-            "option",
-            choice(json!(options)),
-        ),
-        SessionRequest::Weigh {} => (
-            format!(
-                "Vote on the message. The field \"vote\" is one of {}.",
-                json!(SessionRequest::VOTES)
-            ),
-            "vote",
-            choice(json!(SessionRequest::VOTES)),
-        ),
-        SessionRequest::Solve { brief: true } => (
-            "Answer the message. The field \"answer\" is the final answer alone, as short as \
-             possible: a word, a name, a number, yes or no."
-                .to_owned(),
-            "answer",
-            text(MAX_BRIEF_ANSWER),
-        ),
-        SessionRequest::Solve { brief: false } => (
-            "Answer the message. The field \"answer\" is your answer, in at most 200 words."
-                .to_owned(),
-            "answer",
-            text(MAX_TEXT),
-        ),
-        SessionRequest::Propose { .. } => (
-            "Write the text that the message asks for; for a patch or a document without a task, \
-             write a review of it. If there are objections to a previous text, revise that text. \
-             The field \"proposal\" is your text, in at most 200 words."
-                .to_owned(),
-            "proposal",
-            text(MAX_TEXT),
-        ),
-        SessionRequest::Review { .. } => (
-            "The message has a task or a document, and then a proposed text about it. The field \
-             \"verdict\" is \"accept\" if that text is correct and sufficient, and else \"object\"."
-                .to_owned(),
-            "verdict",
-            choice(json!(["accept", "object"])),
-        ),
+fn assignment(request: &SessionRequest) -> Assignment {
+    match request {
+        SessionRequest::Vote { options } => {
+            let options = json!(options);
+            let task = format!("Vote on the message. The field \"option\" is one of {options}.");
+            Assignment { task, field: "option", schema: choice_schema(&options) }
+        }
+        SessionRequest::Weigh {} => {
+            let votes = json!(SessionRequest::VOTES);
+            let task = format!("Vote on the message. The field \"vote\" is one of {votes}.");
+            Assignment { task, field: "vote", schema: choice_schema(&votes) }
+        }
+        SessionRequest::Solve { brief: true } => {
+            let task = "Answer the message. The field \"answer\" is the final answer alone, as \
+                        short as possible: a word, a name, a number, yes or no.";
+            let schema = text_schema(MAX_BRIEF_ANSWER);
+            Assignment { task: task.to_owned(), field: "answer", schema }
+        }
+        SessionRequest::Solve { brief: false } => {
+            let task =
+                "Answer the message. The field \"answer\" is your answer, in at most 200 words.";
+            Assignment { task: task.to_owned(), field: "answer", schema: text_schema(MAX_TEXT) }
+        }
+        SessionRequest::Propose { .. } => {
+            let task = "Write the text that the message asks for; for a patch or a document \
+                        without a task, write a review of it. If there are objections to a \
+                        previous text, revise that text. The field \"proposal\" is your text, in \
+                        at most 200 words.";
+            Assignment { task: task.to_owned(), field: "proposal", schema: text_schema(MAX_TEXT) }
+        }
+        SessionRequest::Review { .. } => {
+            let task = "The message has a task or a document, and then a proposed text about it. \
+                        The field \"verdict\" is \"accept\" if that text is correct and \
+                        sufficient, and else \"object\".";
+            let schema = choice_schema(&json!(["accept", "object"]));
+            Assignment { task: task.to_owned(), field: "verdict", schema }
+        }
         SessionRequest::Judge { answers } => {
             let points = json!({ "type": "integer", "minimum": 0, "maximum": 100 });
             let scores: Map<String, Value> =
                 answers.keys().map(|number| (number.clone(), points.clone())).collect();
+
             let task = "The message has a task, and then numbered answers. The field \"scores\" is \
                         an object with 0 to 100 points for the number of each answer.";
-            (task.to_owned(), "scores", object(&scores))
+            Assignment { task: task.to_owned(), field: "scores", schema: object(&scores) }
         }
-    };
-    (task, Map::from_iter([(field.to_owned(), schema)]))
+    }
+}
+
+/// Returns the schema of a text that has between 1 and `max_len` characters.
+fn text_schema(max_len: usize) -> Value {
+    json!({ "type": "string", "minLength": 1, "maxLength": max_len })
+}
+
+/// Returns the schema of a text that is an element of the array `options`.
+fn choice_schema(options: &Value) -> Value {
+    json!({ "type": "string", "enum": options })
 }
 
 /// Returns the schema of an object with exactly these properties.
@@ -120,64 +138,95 @@ pub(super) fn response(
     tokens: Option<u64>,
     max_len: usize,
 ) -> Result<String, InvalidOption> {
-    let invalid = || InvalidOption::InvalidJson { reason: "not the requested JSON".to_owned() };
-    let fields = find_object(text).ok_or_else(invalid)?;
-    let field = |name: &str| fields.get(name).ok_or_else(invalid);
-    // Servers that ignore the schema let a model answer with a number or a boolean.
-    let text_of = |name: &str| {
-        field(name).and_then(|value| match value {
-            Value::String(text) => Ok(text.clone()),
-            Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
-            Value::Null | Value::Array(_) | Value::Object(_) => Err(invalid()),
-        })
-    };
-    let build = |reason: &str| -> Result<Value, InvalidOption> {
-        Ok(match request {
-            SessionRequest::Vote { .. } => {
-                json!({ "option": text_of("option")?, "reason": reason })
-            }
-            SessionRequest::Weigh {} => json!({ "vote": field("vote")?, "reason": reason }),
-            SessionRequest::Solve { brief: true } => {
-                json!({ "answer": text_of("answer")?, "reason": reason, "tokens": tokens })
-            }
-            SessionRequest::Solve { brief: false } => {
-                json!({ "answer": text_of("answer")?, "tokens": tokens })
-            }
-            SessionRequest::Propose { .. } => {
-                json!({ "proposal": text_of("proposal")?, "tokens": tokens })
-            }
-            SessionRequest::Review { .. } => {
-                let (accept, critique) = match (text_of("verdict")?.as_str(), reason) {
-                    ("accept", _) => (true, reason),
-                    ("object", "") => (false, "no reason given"),
-                    ("object", _) => (false, reason),
-                    _ => return Err(invalid()),
-                };
-                json!({ "accept": accept, "critique": critique, "tokens": tokens })
-            }
-            SessionRequest::Judge { .. } => {
-                json!({ "scores": field("scores")?, "reason": reason, "tokens": tokens })
-            }
-        })
-    };
+    let fields = find_object(text).ok_or_else(invalid_answer)?;
     let mut reason = fields.get(ANALYSIS).and_then(Value::as_str).unwrap_or_default().trim();
+
+    // Halve the reasoning until the response fits.
     loop {
-        let response = build(reason)?.to_string();
+        let response = build_response(request, &fields, reason, tokens)?.to_string();
         if response.len() <= max_len {
             return Ok(response);
         }
         if reason.is_empty() {
             return Err(InvalidOption::TooLong { max: max_len });
         }
-        reason = reason.get(..reason.floor_char_boundary(reason.len() / 2)).unwrap_or_default();
+
+        let middle = reason.floor_char_boundary(reason.len() / 2);
+        reason = reason.get(..middle).unwrap_or_default();
     }
 }
 
-/// Returns the JSON object in a text, which may have thoughts before it, and a code fence around it.
+/// Builds the response to `request` from the `fields` of a model's answer.
+fn build_response(
+    request: &SessionRequest,
+    fields: &Map<String, Value>,
+    reason: &str,
+    tokens: Option<u64>,
+) -> Result<Value, InvalidOption> {
+    Ok(match request {
+        SessionRequest::Vote { .. } => {
+            json!({ "option": text_field(fields, "option")?, "reason": reason })
+        }
+        SessionRequest::Weigh {} => {
+            let vote = fields.get("vote").ok_or_else(invalid_answer)?;
+            json!({ "vote": vote, "reason": reason })
+        }
+        SessionRequest::Solve { brief: true } => {
+            json!({ "answer": text_field(fields, "answer")?, "reason": reason, "tokens": tokens })
+        }
+        SessionRequest::Solve { brief: false } => {
+            json!({ "answer": text_field(fields, "answer")?, "tokens": tokens })
+        }
+        SessionRequest::Propose { .. } => {
+            json!({ "proposal": text_field(fields, "proposal")?, "tokens": tokens })
+        }
+        SessionRequest::Review { .. } => {
+            let accept = match text_field(fields, "verdict")?.as_str() {
+                "accept" => true,
+                "object" => false,
+                _ => return Err(invalid_answer()),
+            };
+            let critique = if !accept && reason.is_empty() { "no reason given" } else { reason };
+            json!({ "accept": accept, "critique": critique, "tokens": tokens })
+        }
+        SessionRequest::Judge { .. } => {
+            let scores = fields.get("scores").ok_or_else(invalid_answer)?;
+            json!({ "scores": scores, "reason": reason, "tokens": tokens })
+        }
+    })
+}
+
+/// Returns a field of a model's answer as text.
+fn text_field(fields: &Map<String, Value>, name: &str) -> Result<String, InvalidOption> {
+    let value = fields.get(name).ok_or_else(invalid_answer)?;
+    match value {
+        Value::String(text) => Ok(text.clone()),
+        // Servers that ignore the schema let a model answer with a number or a boolean.
+        Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
+        Value::Null | Value::Array(_) | Value::Object(_) => Err(invalid_answer()),
+    }
+}
+
+fn invalid_answer() -> InvalidOption {
+    InvalidOption::InvalidJson { reason: "not the requested JSON".to_owned() }
+}
+
+/// Returns the JSON object in a text. Thoughts may precede it, and a code fence may surround it.
 fn find_object(text: &str) -> Option<Map<String, Value>> {
-    let parse =
-        |text: &str| serde_json::from_str(text.get(text.find('{')?..=text.rfind('}')?)?).ok();
-    parse(text).or_else(|| parse(text.split_once("</think>")?.1))
+    if let Some(fields) = parse_outer_braces(text) {
+        return Some(fields);
+    }
+
+    // The thoughts may contain braces of their own.
+    let (_, answer) = text.split_once("</think>")?;
+    parse_outer_braces(answer)
+}
+
+/// Parses the part of `text` from its first opening brace to its last closing brace.
+fn parse_outer_braces(text: &str) -> Option<Map<String, Value>> {
+    let start = text.find('{')?;
+    let end = text.rfind('}')?;
+    serde_json::from_str(text.get(start..=end)?).ok()
 }
 
 #[cfg(test)]

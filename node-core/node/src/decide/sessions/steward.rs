@@ -1,4 +1,8 @@
-//! Steward of a single session.
+//! Drives a single session on its *steward*, the member that is responsible for it.
+//!
+//! In each round, the task calls the agents and models that have not responded, and proposes their
+//! responses to the Raft log. At the deadline, it proposes the end of the round. The replicated
+//! state machine decides what follows, and `launcher` wakes the task whenever the session changes.
 
 use std::{
     collections::BTreeSet,
@@ -66,7 +70,7 @@ pub(super) struct SessionContext {
     pub(super) id: u64,
 }
 
-/// State of a session.
+/// Copy of the parts of a session's state that the steward needs for the current round.
 struct SessionProgress {
     round: u32,
     /// Idempotency key of the calls in this round.
@@ -76,8 +80,11 @@ struct SessionProgress {
     /// Node that started the session, and stored a long subject.
     starter: NodeId,
     stored_subject: Option<ContentId>,
+    /// Whether answers spend a budget, so that no agent may handle a question twice.
     has_budget: bool,
+    /// Method of this round's question to agents.
     method: &'static str,
+    /// Parameters of the question, with only an excerpt of a stored subject.
     params: Value,
     /// Time until the deadline of the round.
     remaining: Duration,
@@ -88,9 +95,14 @@ struct SessionProgress {
 
 /// Participant that the steward asks.
 enum Recipient {
-    /// Agent, with the latest instance that may get the question.
-    Agent(Option<Epoch>),
-    Model(String, SessionRequest),
+    Agent {
+        /// Latest instance that may get the question; `None` permits any instance.
+        latest: Option<Epoch>,
+    },
+    Model {
+        model: String,
+        request: SessionRequest,
+    },
 }
 
 /// State that the calls of a round share.
@@ -98,8 +110,21 @@ enum Recipient {
 struct RoundCalls {
     /// Text of a long subject, which the first call loads.
     subject: Arc<OnceCell<String>>,
+    /// Steers the models of the round to distinct computers.
     spread: Spread,
 }
+
+/// Call that tells agents about the end of a session.
+struct EndNotification {
+    recipients: Vec<Name>,
+    /// Parameters of the call, as JSON.
+    params: String,
+    /// Idempotency key of the call.
+    key: Arc<str>,
+}
+
+/// Answer of one participant, in progress.
+type PendingAnswer = BoxFuture<'static, Result<ParticipantAnswer, ParticipantFailure>>;
 
 /// Call of a participant in progress; resolves to the round of the call and the response.
 type PendingQuestion = BoxFuture<'static, (u32, ParticipantResponse)>;
@@ -111,26 +136,32 @@ pub(super) async fn run_session(context: SessionContext, mut changes: watch::Rec
     let mut round = 0;
     let mut shared = RoundCalls::default();
     let mut responses = Vec::new();
+
     loop {
         changes.mark_unchanged();
         let Some(progress) = context.progress() else { return };
         if progress.is_over {
-            // Ends the work of the models at once.
+            // Dropping the calls ends the work of the models at once.
             calls.clear();
             return context.notify_participants().await;
         }
+
+        // Calls and responses of an earlier round no longer count.
         if round != progress.round {
             calls.clear();
             responses.clear();
             round = progress.round;
             shared = RoundCalls::default();
         }
+
+        // A participant is pending until its response is committed, but is called only once.
         let deadline = Instant::now() + progress.remaining;
         for (agent, recipient) in &progress.pending {
             if called_agents.insert((round, agent.clone())) {
                 calls.push(context.ask(&progress, &shared, agent.clone(), recipient, deadline));
             }
         }
+
         tokio::select! {
             changed = changes.changed() => if changed.is_err() { return },
             Some((call_round, response)) = calls.next() => {
@@ -145,6 +176,8 @@ pub(super) async fn run_session(context: SessionContext, mut changes: watch::Rec
             () = sleep_until(deadline) => context.propose_round_end(round).await,
             () = pause(), if !responses.is_empty() => {}
         }
+
+        // Responses that are left could not be committed so far.
         if !responses.is_empty() && !context.submit_responses(round, &mut responses).await {
             pause().await;
         }
@@ -165,43 +198,99 @@ async fn collect_responses(
     }
 }
 
+impl SessionProgress {
+    /// Copies the state of `session`; `clock` is the Raft clock in nanoseconds.
+    fn new(session: &Session, clock: u64) -> Self {
+        let (method, params) = session.question();
+        Self {
+            round: session.round,
+            key: session.call_key(session.round).into(),
+            pending: pending_recipients(session),
+            starter: session.by,
+            stored_subject: session.plan.stored_subject.map(|stored| stored.content),
+            has_budget: session.plan.has_budget(),
+            method,
+            params,
+            remaining: Duration::from_nanos(session.round_deadline.saturating_sub(clock)),
+            max_answer_len: session.max_answer(),
+            is_over: session.end.is_some(),
+        }
+    }
+}
+
+/// Returns the agents and models that have not responded in the current round.
+fn pending_recipients(session: &Session) -> Vec<(Name, Recipient)> {
+    let has_budget = session.plan.has_budget();
+
+    let mut recipients = Vec::new();
+    for participant in session.pending_participants() {
+        let recipient = match session.plan.kinds.get(&participant.agent) {
+            // With a budget, a later instance must not get the question: it would spend the budget
+            // again.
+            None if has_budget => {
+                Recipient::Agent { latest: participant.instance.map(|instance| instance.epoch) }
+            }
+            None => Recipient::Agent { latest: None },
+            Some(ParticipantKind::Model { model }) => {
+                let Some(request) = session.request() else { continue };
+                Recipient::Model { model: model.clone(), request }
+            }
+            // People respond through questions, without the steward.
+            Some(ParticipantKind::Person { .. }) => continue,
+        };
+        recipients.push((participant.agent.clone(), recipient));
+    }
+    recipients
+}
+
+/// Returns the notification about the end of `session`; `None` if the session has a result that
+/// its protocol does not announce.
+fn end_notification(session: &Session) -> Option<EndNotification> {
+    let has_result = matches!(session.end, Some(SessionEnd::Finished { .. }));
+    if has_result && !protocol(&session.plan.protocol)?.notifies {
+        return None;
+    }
+
+    let (settled, result) = match &session.end {
+        Some(SessionEnd::Finished { settled, result, .. }) => {
+            (*settled, serde_json::from_str(result).unwrap_or_default())
+        }
+        _ => (false, Value::Null),
+    };
+    let params = json!({
+        "session": session.id,
+        "protocol": session.plan.protocol,
+        "settled": settled,
+        "summary": session.result_text(),
+        "result": result,
+    });
+
+    let mut recipients = Vec::new();
+    for participant in &session.participants {
+        let is_agent = !session.plan.kinds.contains_key(&participant.agent);
+        if is_agent && (has_result || participant.state == ParticipantState::Awaited) {
+            recipients.push(participant.agent.clone());
+        }
+    }
+
+    Some(EndNotification {
+        recipients,
+        params: params.to_string(),
+        key: session.call_key("end").into(),
+    })
+}
+
 impl SessionContext {
     /// Returns the local state of the session; `None` for an unknown session.
     fn progress(&self) -> Option<SessionProgress> {
         let clock = self.group.raft_clock();
-        let to_progress = |session: &Session| {
-            let (method, params) = session.question();
-            let has_budget = session.plan.has_budget();
-            let pending = session.pending_participants().filter_map(|participant| {
-                // With a budget, a later instance must not get the question: it would spend the
-                // budget again.
-                let pinned_instance = participant.instance.filter(|_| has_budget);
-                let recipient = match session.plan.kinds.get(&participant.agent) {
-                    None => Recipient::Agent(pinned_instance.map(|instance| instance.epoch)),
-                    Some(ParticipantKind::Model { model }) => {
-                        Recipient::Model(model.clone(), session.request()?)
-                    }
-                    Some(ParticipantKind::Person { .. }) => return None,
-                };
-                Some((participant.agent.clone(), recipient))
-            });
-            SessionProgress {
-                round: session.round,
-                key: session.call_key(session.round).into(),
-                pending: pending.collect(),
-                starter: session.by,
-                stored_subject: session.plan.stored_subject.map(|stored| stored.content),
-                has_budget,
-                method,
-                params,
-                remaining: Duration::from_nanos(session.round_deadline.saturating_sub(clock)),
-                max_answer_len: session.max_answer(),
-                is_over: session.end.is_some(),
-            }
-        };
-        self.group.read_local(|state| state.sessions().get(self.id).map(to_progress)).0
+        let (progress, _) = self.group.read_local(|state| {
+            state.sessions().get(self.id).map(|session| SessionProgress::new(session, clock))
+        });
+        progress
     }
 
+    /// Returns the call that puts the question of the round to one participant.
     fn ask(
         &self,
         progress: &SessionProgress,
@@ -212,46 +301,47 @@ impl SessionContext {
     ) -> PendingQuestion {
         let params = self.whole_params(progress, shared);
         let name = agent.clone();
-        let answer: BoxFuture<'static, Result<ParticipantAnswer, ParticipantFailure>> =
-            match recipient {
-                Recipient::Agent(latest) => {
-                    let call = RepeatedCall {
-                        rpc: self.services.rpc.clone(),
-                        key: Arc::clone(&progress.key),
-                        method: progress.method,
-                        max_answer_len: progress.max_answer_len,
-                        latest: *latest,
-                        has_budget: progress.has_budget,
-                        deadline,
-                    };
-                    Box::pin(async move {
-                        let params = params.await?.to_string();
-                        Ok(call.answer(&name, params.into()).await)
-                    })
-                }
-                Recipient::Model(model, request) => {
-                    let turn = ModelTurn {
-                        gateway: self.services.gateway.clone(),
-                        models: self.services.models.clone(),
-                        spread: shared.spread.clone(),
-                        account: Account::Owner(progress.starter),
-                        model: model.clone(),
-                        request: request.clone(),
-                        max_tokens: progress
-                            .params
-                            .pointer("/body/max_tokens")
-                            .and_then(Value::as_u64),
-                        max_answer_len: progress.max_answer_len,
-                    };
-                    Box::pin(async move {
-                        let params = params.await?;
-                        let subject =
-                            params.get("subject").and_then(Value::as_str).unwrap_or_default();
-                        let answer = timeout_at(deadline, turn.answer(&name, subject)).await;
-                        answer.map_err(|_| ParticipantFailure::Silent)
-                    })
-                }
-            };
+
+        let answer: PendingAnswer = match recipient {
+            Recipient::Agent { latest } => {
+                let call = RepeatedCall {
+                    rpc: self.services.rpc.clone(),
+                    key: Arc::clone(&progress.key),
+                    method: progress.method,
+                    max_answer_len: progress.max_answer_len,
+                    latest: *latest,
+                    has_budget: progress.has_budget,
+                    deadline,
+                };
+
+                Box::pin(async move {
+                    let params = params.await?.to_string();
+                    Ok(call.answer(&name, params.into()).await)
+                })
+            }
+            Recipient::Model { model, request } => {
+                let max_tokens =
+                    progress.params.pointer("/body/max_tokens").and_then(Value::as_u64);
+                let turn = ModelTurn {
+                    gateway: self.services.gateway.clone(),
+                    models: self.services.models.clone(),
+                    spread: shared.spread.clone(),
+                    account: Account::Owner(progress.starter),
+                    model: model.clone(),
+                    request: request.clone(),
+                    max_tokens,
+                    max_answer_len: progress.max_answer_len,
+                };
+
+                Box::pin(async move {
+                    let params = params.await?;
+                    let subject = params.get("subject").and_then(Value::as_str).unwrap_or_default();
+                    let answer = timeout_at(deadline, turn.answer(&name, subject)).await;
+                    answer.map_err(|_| ParticipantFailure::Silent)
+                })
+            }
+        };
+
         let round = progress.round;
         Box::pin(async move {
             let answer = answer.await.unwrap_or_else(ParticipantAnswer::Failed);
@@ -267,13 +357,18 @@ impl SessionContext {
     ) -> BoxFuture<'static, Result<Value, ParticipantFailure>> {
         let mut params = progress.params.clone();
         let Some(id) = progress.stored_subject else { return Box::pin(ready(Ok(params))) };
+
         let origin = progress.starter;
-        let (content, text) = (self.services.content.clone(), Arc::clone(&shared.subject));
+        let content = self.services.content.clone();
+        let loaded_subject = Arc::clone(&shared.subject);
         Box::pin(async move {
-            let text = text.get_or_try_init(|| subject::load(&content, id, origin)).await;
-            let text = text.map_err(|error| ParticipantFailure::NotAsked {
-                reason: Excerpt::new(&error.to_string()).into(),
-            })?;
+            let text = loaded_subject
+                .get_or_try_init(|| subject::load(&content, id, origin))
+                .await
+                .map_err(|error| ParticipantFailure::NotAsked {
+                    reason: Excerpt::new(&error.to_string()).into(),
+                })?;
+
             if let Some(subject) = params.get_mut("subject") {
                 *subject = text.as_str().into();
             }
@@ -287,6 +382,7 @@ impl SessionContext {
         if responses.is_empty() {
             return true;
         }
+
         match self.propose_answers(round, responses.clone()).await {
             Ok(()) => responses.clear(),
             // The leader rejects the whole batch if it does not know the node of one of the agents
@@ -302,6 +398,7 @@ impl SessionContext {
                 tracing::debug!(session = self.id, %error, "answers are not committed yet");
             }
         }
+
         responses.is_empty()
     }
 
@@ -311,10 +408,8 @@ impl SessionContext {
         round: u32,
         responses: Vec<ParticipantResponse>,
     ) -> Result<(), ProposeError> {
-        match self
-            .propose(SessionCommand::RecordResponses { session: self.id, round, responses })
-            .await
-        {
+        let command = SessionCommand::RecordResponses { session: self.id, round, responses };
+        match self.propose(command).await {
             Ok(_) | Err(ProposeError::Refused(_)) => Ok(()),
             Err(error) => Err(error),
         }
@@ -342,38 +437,20 @@ impl SessionContext {
     /// Notifies the agents of the result, if the protocol requires it. After an end without a
     /// result, notifies the agents that still work on a response. Delivery is best effort.
     async fn notify_participants(&self) {
-        let to_notification = |session: &Session| {
-            let (settled, result, notifies_all) = match &session.end {
-                Some(SessionEnd::Finished { settled, result, .. }) => {
-                    protocol(&session.plan.protocol).filter(|description| description.notifies)?;
-                    (*settled, serde_json::from_str(result).unwrap_or_default(), true)
-                }
-                Some(_) | None => (false, Value::Null, false),
-            };
-            let params = json!({
-                "session": session.id, "protocol": session.plan.protocol,
-                "settled": settled, "summary": session.result_text(), "result": result,
-            });
-            let recipients = session.participants.iter().filter(|participant| {
-                !session.plan.kinds.contains_key(&participant.agent)
-                    && (notifies_all || participant.state == ParticipantState::Awaited)
-            });
-            let names: Vec<_> = recipients.map(|participant| participant.agent.clone()).collect();
-            Some((names, params.to_string(), session.call_key("end")))
-        };
         let (notification, _) =
-            self.group.read_local(|state| state.sessions().get(self.id).and_then(to_notification));
-        let Some((names, params, key)) = notification else { return };
-        let key: Arc<str> = key.into();
-        let notify = |name: Name| {
+            self.group.read_local(|state| state.sessions().get(self.id).and_then(end_notification));
+        let Some(EndNotification { recipients, params, key }) = notification else { return };
+
+        let calls = recipients.into_iter().map(|name| {
             let call = RpcCall::new(name, "session.ended", params.clone().into(), NOTIFY_TIMEOUT);
             self.services.rpc.call(RpcCall {
                 key: Some(Arc::clone(&key)),
                 expects_response: false,
                 ..call
             })
-        };
-        let results = join_all(names.into_iter().map(notify)).await;
+        });
+        let results = join_all(calls).await;
+
         let lost = results.iter().filter(|result| result.is_err()).count();
         if lost > 0 {
             tracing::debug!(
@@ -385,9 +462,10 @@ impl SessionContext {
     }
 }
 
-/// Call of a participant, repeated until a response.
+/// Call of an agent, which is repeated until the agent responds or has failed for good.
 struct RepeatedCall {
     rpc: NodeRpc,
+    /// Idempotency key, by which the agent recognises a repetition.
     key: Arc<str>,
     method: &'static str,
     max_answer_len: usize,
@@ -399,8 +477,8 @@ struct RepeatedCall {
 }
 
 impl RepeatedCall {
-    /// Returns the response; pending forever after the deadline, since the end of the round records
-    /// missing responses.
+    /// Returns the response. After the deadline, the future never completes, because the end of the
+    /// round records the missing responses.
     async fn answer(&self, agent: &Name, params: bytes::Bytes) -> ParticipantAnswer {
         let started_at = Instant::now();
         loop {
@@ -408,48 +486,63 @@ impl RepeatedCall {
             if remaining.is_zero() {
                 return pending().await;
             }
-            let key = Some(Arc::clone(&self.key));
-            let signed = true;
-            let call = RpcCall::new(agent.clone(), self.method, params.clone(), remaining);
-            match self.rpc.call(RpcCall { key, signed, latest: self.latest, ..call }).await {
-                Ok(reply) if reply.value.len() > self.max_answer_len => {
-                    let problem = InvalidOption::TooLong { max: self.max_answer_len };
-                    return ParticipantAnswer::Failed(ParticipantFailure::Malformed { problem });
-                }
-                Ok(reply) => {
-                    let response = String::from_utf8_lossy(&reply.value).into_owned();
-                    let CallReply { epoch, node, signature, .. } = reply;
-                    return ParticipantAnswer::Answered { epoch, node, response, signature };
-                }
-                Err(AgentCallError::Agent { mut message, .. }) => {
-                    message.truncate(message.floor_char_boundary(MAX_ERROR_LEN));
-                    return ParticipantAnswer::Failed(ParticipantFailure::Declined { message });
-                }
-                Err(AgentCallError::Stopped { .. }) => {
-                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
-                }
-                // The call is not repeated, because the agent may have spent its part of the budget
-                // already.
-                Err(AgentCallError::TimedOut { .. }) if self.has_budget => {
-                    return ParticipantAnswer::Failed(ParticipantFailure::Silent);
-                }
-                Err(AgentCallError::Crashed { .. }) if self.has_budget => {
-                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
-                }
-                // A repetition could reach the next instance, which does not know the response.
-                Err(AgentCallError::Lost { .. }) if self.has_budget && self.latest.is_none() => {
-                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
-                }
-                Err(AgentCallError::Unknown { .. })
-                    if started_at.elapsed() > UNKNOWN_AGENT_TIMEOUT =>
-                {
-                    return ParticipantAnswer::Failed(ParticipantFailure::Gone);
-                }
+
+            let call = RpcCall {
+                key: Some(Arc::clone(&self.key)),
+                signed: true,
+                latest: self.latest,
+                ..RpcCall::new(agent.clone(), self.method, params.clone(), remaining)
+            };
+            match self.rpc.call(call).await {
+                Ok(reply) => return self.answer_from(reply),
                 Err(error) => {
+                    if let Some(failure) = self.final_failure(&error, started_at) {
+                        return ParticipantAnswer::Failed(failure);
+                    }
                     tracing::debug!(%agent, %error, "retrying the call of a participant");
                 }
             }
+
             sleep(RETRY_PAUSE.min(remaining)).await;
+        }
+    }
+
+    fn answer_from(&self, reply: CallReply) -> ParticipantAnswer {
+        let CallReply { value, epoch, node, signature, .. } = reply;
+        if value.len() > self.max_answer_len {
+            let problem = InvalidOption::TooLong { max: self.max_answer_len };
+            return ParticipantAnswer::Failed(ParticipantFailure::Malformed { problem });
+        }
+
+        let response = String::from_utf8_lossy(&value).into_owned();
+        ParticipantAnswer::Answered { epoch, node, response, signature }
+    }
+
+    /// Returns the failure that `error` amounts to; `None` if the call should be repeated.
+    fn final_failure(
+        &self,
+        error: &AgentCallError,
+        started_at: Instant,
+    ) -> Option<ParticipantFailure> {
+        match error {
+            AgentCallError::Agent { message, .. } => {
+                let mut message = message.clone();
+                message.truncate(message.floor_char_boundary(MAX_ERROR_LEN));
+                Some(ParticipantFailure::Declined { message })
+            }
+            AgentCallError::Stopped { .. } => Some(ParticipantFailure::Gone),
+            // The call is not repeated, because the agent may have spent its part of the budget
+            // already.
+            AgentCallError::TimedOut { .. } if self.has_budget => Some(ParticipantFailure::Silent),
+            AgentCallError::Crashed { .. } if self.has_budget => Some(ParticipantFailure::Gone),
+            // A repetition could reach the next instance, which does not know the response.
+            AgentCallError::Lost { .. } if self.has_budget && self.latest.is_none() => {
+                Some(ParticipantFailure::Gone)
+            }
+            AgentCallError::Unknown { .. } if started_at.elapsed() > UNKNOWN_AGENT_TIMEOUT => {
+                Some(ParticipantFailure::Gone)
+            }
+            _ => None,
         }
     }
 }

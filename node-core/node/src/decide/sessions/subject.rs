@@ -1,4 +1,8 @@
 //! Long subjects of sessions, which the content store holds in place of the Raft log.
+//!
+//! The subject is the text that a session is about, such as a patch to review. For a long subject,
+//! the log has only an excerpt and the id of the stored text. Other members fetch the text from the
+//! *origin*, the node that started the session, or from any member that has a copy.
 
 use std::path::Path;
 
@@ -20,7 +24,7 @@ pub(crate) enum SubjectError {
         StoredSubject::MAX_BYTES >> 20
     )]
     TooLong,
-    /// The files are no subject.
+    /// The stored files are not the text of a subject.
     #[error("the subject is not a text in UTF-8")]
     NotText,
 }
@@ -36,10 +40,12 @@ pub(crate) async fn store(content: &Content, text: String) -> Result<StoredSubje
     if text.len() > StoredSubject::MAX_BYTES {
         return Err(SubjectError::TooLong);
     }
+
     let bytes = text.len() as u64;
     let id =
         content.run(move |store| store.put_bytes(StoredSubject::FILE, text.as_bytes())).await?;
     content.provide(id);
+
     Ok(StoredSubject { content: id, bytes })
 }
 
@@ -49,6 +55,7 @@ pub(crate) async fn load(
     id: ContentId,
     origin: NodeId,
 ) -> Result<String, SubjectError> {
+    // The guard keeps the store from evicting the text between the fetch and the read.
     let _guard = content.store().guard();
     content.fetch(id, &[origin]).await?;
     content.run(move |store| Ok(read(store, id))).await?
@@ -62,22 +69,27 @@ pub(super) async fn replicate(content: Content, id: ContentId, origin: NodeId) {
     }
 }
 
+/// Reads a subject that is in the local store.
 fn read(store: &ContentStore, id: ContentId) -> Result<String, SubjectError> {
     // The id of a data folder is public, and must not open its files to the starter of a session.
     let root = store.object(&id.into())?.ok_or(ContentError::Missing(id))?;
     if ContentStore::agent_of(&root).is_some() {
         return Err(SubjectError::NotText);
     }
+
     let mut bytes = Vec::new();
     for chunk in store.file_chunks(id, Path::new(StoredSubject::FILE))? {
-        bytes.extend(match chunk {
+        let part = match chunk {
             FileChunk::Inline(part) => part,
             FileChunk::Object(object) => store.object(&object)?.ok_or(ContentError::Missing(id))?,
-        });
+        };
+        bytes.extend(part);
+
         if bytes.len() > StoredSubject::MAX_BYTES {
             return Err(SubjectError::TooLong);
         }
     }
+
     String::from_utf8(bytes).map_err(|_| SubjectError::NotText)
 }
 

@@ -1,4 +1,4 @@
-//! Faults of the node's stores.
+//! Problems of the node's two stores: its database, and the store of the Raft group.
 
 use std::path::Path;
 
@@ -12,28 +12,45 @@ use crate::driver::NodeParts;
 
 /// Returns the faults of the database and of the store of the Raft group.
 pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
-    let problem = |kind, text: String| ProblemView::new(kind, Subject::Node(me), text);
-    let database = parts.store.path();
-    let store = parts.store.fault().map(|fault| match fault {
+    let mut problems = Vec::new();
+    if let Some(fault) = parts.store.fault() {
+        problems.push(database_problem(me, parts.store.path(), fault));
+    }
+
+    let raft_fault = parts.consensus.fault().borrow().clone();
+    if let Some(fault) = raft_fault {
+        problems.push(raft_store_problem(me, fault));
+    }
+
+    // Both stores are on the same disk, so a fault of that disk is reported only once.
+    problems.dedup_by_key(|problem| problem.kind);
+    problems
+}
+
+fn database_problem(me: NodeId, database: &Path, fault: StoreFault) -> ProblemView {
+    match fault {
         StoreFault::Refused(refusal) => write_problem(me, database, refusal),
         StoreFault::Damaged { reason } => {
             let text = format!("Damaged database {}: {reason}", database.display());
-            problem(ProblemKind::StoreDamaged, text)
+            ProblemView::new(ProblemKind::StoreDamaged, Subject::Node(me), text)
                 .detail(
                     "Quit Covey, set the database aside, and start Covey. Other computers, if \
                      any, restore the data.",
                 )
                 .remedy(Remedy::quarantine_database())
         }
-    });
-    let group = parts.consensus.fault().borrow().clone();
-    let group = group.map(|fault| match fault {
+    }
+}
+
+fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
+    let subject = Subject::Node(me);
+    match fault {
         RaftStoreFault::Refilling { quarantine_path } => {
             let detail = format!(
                 "Other computers send the data. The damaged files are in {}.",
                 quarantine_path.display()
             );
-            problem(ProblemKind::GroupFilling, "Restoring damaged cluster data".to_owned())
+            ProblemView::new(ProblemKind::GroupFilling, subject, "Restoring damaged cluster data")
                 .detail(detail)
                 .remedy(Remedy::view_consensus())
         }
@@ -41,7 +58,7 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
             let text = format!("Damaged cluster data without another copy: {reason}");
             let detail =
                 format!("Restore {} from a backup, or continue without it.", path.display());
-            problem(ProblemKind::GroupDamaged, text)
+            ProblemView::new(ProblemKind::GroupDamaged, subject, text)
                 .detail(detail)
                 .remedy(Remedy::quarantine_raft_store())
         }
@@ -51,16 +68,12 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
                 "Update Covey if another version wrote {}, or repair the disk.",
                 path.display()
             );
-            problem(ProblemKind::GroupUnusable, text)
+            ProblemView::new(ProblemKind::GroupUnusable, subject, text)
                 .detail(detail)
                 .remedy(Remedy::view_consensus())
         }
         RaftStoreFault::Stopped { path, refusal } => write_problem(me, &path, refusal),
-    });
-    let mut problems: Vec<ProblemView> = store.into_iter().chain(group).collect();
-    // Both stores are on the same disk, so a fault of that disk is reported only once.
-    problems.dedup_by_key(|problem| problem.kind);
-    problems
+    }
 }
 
 /// Returns the state of the disk that a problem stands for.
@@ -91,6 +104,7 @@ fn write_problem(me: NodeId, path: &Path, refusal: VolumeRefusal) -> ProblemView
             (ProblemKind::DiskFailing, format!("Cannot write {path}: {reason}"), "Repair the disk")
         }
     };
+
     ProblemView::new(kind, Subject::Node(me), text)
         .detail(format!("{advice}. Until then this computer rejects changes."))
         .remedy(Remedy::view_node(me, "this computer"))

@@ -8,6 +8,7 @@ pub(super) fn problem(me: NodeId, faults: &[String]) -> Option<ProblemView> {
     if faults.is_empty() {
         return None;
     }
+
     let text = "HTTPS on this computer needs attention";
     let problem = ProblemView::new(ProblemKind::HttpsFailing, Subject::Node(me), text);
     Some(problem.detail(faults.join(" ")).remedy(Remedy::view_https()))

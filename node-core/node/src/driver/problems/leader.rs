@@ -1,4 +1,7 @@
 //! Lack of a lasting Raft leader while a majority is reachable.
+//!
+//! A single election is normal. If one election follows another, however, the cluster can hardly
+//! commit anything although all its computers look healthy, and a person should know why.
 
 use std::time::Duration;
 
@@ -25,18 +28,28 @@ impl LeaderWatch {
 
     /// Records the present state of the group, and returns the problem, if any.
     pub(super) fn problem(&mut self, now: Instant, group: &GroupView) -> Option<ProblemView> {
-        self.leader_since = group.leader.map(|_| {
-            self.leader_since.filter(|(term, _)| *term == group.term).unwrap_or((group.term, now))
-        });
+        self.leader_since = match (group.leader, self.leader_since) {
+            (None, _) => None,
+            (Some(_), Some((term, since))) if term == group.term => Some((term, since)),
+            (Some(_), _) => Some((group.term, now)),
+        };
         let is_lasting =
             self.leader_since.is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
+
         // A lost majority and a stopped store are reported as separate problems.
         let could_elect = group.role != RaftRole::Outside
             && group.stopped.is_none()
             && group.voters_reachable >= group.voters_needed;
-        self.unstable_since =
-            (could_elect && !is_lasting).then(|| self.unstable_since.unwrap_or(now));
-        self.unstable_since.filter(|since| now - *since >= Self::UNSTABLE_TIMEOUT)?;
+        if is_lasting || !could_elect {
+            self.unstable_since = None;
+            return None;
+        }
+
+        let unstable_since = *self.unstable_since.get_or_insert(now);
+        if now - unstable_since < Self::UNSTABLE_TIMEOUT {
+            return None;
+        }
+
         let text = "The computers are reachable, but cannot agree on changes";
         let problem =
             ProblemView::new(ProblemKind::NoLeader, Subject::Cluster(group.cluster), text).detail(

@@ -9,9 +9,11 @@ pub(super) fn problem(me: NodeId, panics: &[TaskPanic]) -> Option<ProblemView> {
     if panics.is_empty() {
         return None;
     }
+
     let tasks: Vec<&str> = panics.iter().map(|panic| panic.task).collect();
     let text =
         format!("Internal error in a background task, which was restarted: {}", tasks.join(", "));
+
     let problem = ProblemView::new(ProblemKind::InternalError, Subject::Node(me), text);
     Some(problem.detail(
         "This is a bug in Covey: please report it with the log of this computer. If a part keeps \

@@ -12,25 +12,36 @@ pub(super) fn problem(me: NodeId, ports: &[BlockedPort]) -> Option<ProblemView> 
     if ports.is_empty() {
         return None;
     }
-    let name = |port: &BlockedPort| format!("{} (port {})", port.agent, port.number);
-    let explain = |BlockedPort { number, agent, cause, .. }: &BlockedPort| {
-        if *number == Port::LAN {
-            format!("Another program uses port {number}: end it.")
-        } else if *cause == ErrorKind::AddrInUse {
-            format!("Another program uses port {number}: end it, or give {agent} another port.")
-        } else {
-            format!("Covey may not open port {number}: give {agent} a port above 1023.")
-        }
-    };
-    let is_lan_alone = ports.iter().all(|port| port.is_on_lan);
-    let mut ports = ports.to_vec();
-    ports.dedup_by_key(|port| port.number);
-    let names = ports.iter().map(name).collect::<Vec<_>>().join(", ");
-    let text = if is_lan_alone {
+
+    let are_all_on_lan = ports.iter().all(|port| port.is_on_lan);
+
+    // A port can be blocked both on loopback and on the LAN, but is named only once.
+    let mut distinct = ports.to_vec();
+    distinct.dedup_by_key(|port| port.number);
+
+    let names = distinct
+        .iter()
+        .map(|port| format!("{} (port {})", port.agent, port.number))
+        .collect::<Vec<_>>()
+        .join(", ");
+    let text = if are_all_on_lan {
         format!("Other devices do not reach {names} through this computer")
     } else {
         format!("Programs on this computer do not reach {names}")
     };
-    let detail = ports.iter().map(explain).collect::<Vec<_>>().join(" ");
+    let detail = distinct.iter().map(advice).collect::<Vec<_>>().join(" ");
+
     Some(ProblemView::new(ProblemKind::PortBlocked, Subject::Node(me), text).detail(detail))
+}
+
+/// Returns a sentence on why the port is blocked, and what a person can do about it.
+fn advice(port: &BlockedPort) -> String {
+    let BlockedPort { number, agent, cause, .. } = port;
+    if *number == Port::LAN {
+        format!("Another program uses port {number}: end it.")
+    } else if *cause == ErrorKind::AddrInUse {
+        format!("Another program uses port {number}: end it, or give {agent} another port.")
+    } else {
+        format!("Covey may not open port {number}: give {agent} a port above 1023.")
+    }
 }

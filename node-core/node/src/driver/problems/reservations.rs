@@ -1,4 +1,7 @@
 //! Reservations that their holder is about to lose.
+//!
+//! The *holder* of a reservation is the user for whom the time is reserved. If that time was free
+//! and another user wants it, an auction called a *contest* decides who gets it.
 
 use covey_cluster_logic::market::Economics;
 use covey_node_logic::{
@@ -9,35 +12,52 @@ use covey_types::{NodeId, alert::Subject};
 
 use crate::serve::reservations::{format_local_time, member_name, target_name};
 
-/// Returns a problem for each holder who is outbid: that of the oldest such contest.
+/// Returns one problem for each holder who is outbid, about the oldest such contest.
 ///
-/// Every node reports it, so a phone is told even while the holder's computer is off.
+/// Every node reports it, so that a phone is notified even while the holder's computer is off.
 pub(super) fn problems(node: &Node, economics: &Economics) -> Vec<ProblemView> {
-    let problem = |(number, holder): (u64, NodeId)| {
-        let auction = economics.auctions().get(number)?;
-        let rival = auction.leading_user().filter(|leader| *leader != holder)?;
-        let nodes = node.nodes();
-        let member = nodes.iter().find(|member| member.id == holder)?;
+    let mut problems: Vec<ProblemView> = Vec::new();
+    for (auction, holder) in economics.reservations().contested() {
+        problems.extend(contest_problem(node, economics, auction, holder));
+    }
 
-        let view = auction.view(number, auction.opened, false);
-        let lot = view.reservation?;
-        let is_leading = nodes.iter().any(|member| member.this && member.id == rival);
-        let min_bid = view.min_bid?.get();
-        let remedy =
-            if is_leading { Remedy::view_auction(number) } else { Remedy::bid(number, min_bid) };
-
-        let rival = member_name(rival, &nodes);
-        let target = target_name(&lot.target, &nodes);
-        let text = format!("{rival} bids for the time that {} holds on {target}", member.name);
-        let [start, end] = [lot.start, lot.end].map(format_local_time);
-        let detail = format!("Without a higher bid, {rival} gets it from {start} to {end}.");
-        let problem =
-            ProblemView::new(ProblemKind::ReservationContested, Subject::Node(holder), text);
-        Some(problem.detail(detail).since(view.at).remedy(remedy))
-    };
-
-    let mut problems: Vec<_> = economics.reservations().contested().filter_map(problem).collect();
+    // The sort is stable, so the first contest of each holder is the one that remains.
     problems.sort_by(|a, b| a.subject.cmp(&b.subject));
     problems.dedup_by(|a, b| a.subject == b.subject);
     problems
+}
+
+/// Returns the problem of `holder` if another user leads in the auction `number`.
+fn contest_problem(
+    node: &Node,
+    economics: &Economics,
+    number: u64,
+    holder: NodeId,
+) -> Option<ProblemView> {
+    let auction = economics.auctions().get(number)?;
+    let leader = auction.leading_user()?;
+    if leader == holder {
+        return None;
+    }
+
+    let nodes = node.nodes();
+    let member = nodes.iter().find(|member| member.id == holder)?;
+    let view = auction.view(number, auction.opened, false);
+    let lot = view.reservation?;
+    let min_bid = view.min_bid?.get();
+
+    // The user who leads sees the problem too, but has no reason to bid again.
+    let is_leading = nodes.iter().any(|member| member.this && member.id == leader);
+    let remedy =
+        if is_leading { Remedy::view_auction(number) } else { Remedy::bid(number, min_bid) };
+
+    let rival = member_name(leader, &nodes);
+    let target = target_name(&lot.target, &nodes);
+    let text = format!("{rival} bids for the time that {} holds on {target}", member.name);
+    let start = format_local_time(lot.start);
+    let end = format_local_time(lot.end);
+    let detail = format!("Without a higher bid, {rival} gets it from {start} to {end}.");
+
+    let problem = ProblemView::new(ProblemKind::ReservationContested, Subject::Node(holder), text);
+    Some(problem.detail(detail).since(view.at).remedy(remedy))
 }

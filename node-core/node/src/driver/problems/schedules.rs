@@ -1,4 +1,7 @@
 //! Schedules whose last run failed, hangs or was missed.
+//!
+//! The problem is derived from the latest runs of a schedule each time, so it ends by itself once
+//! a later run has succeeded.
 
 use std::collections::VecDeque;
 
@@ -14,37 +17,45 @@ const LONG_RUN_MS: u64 = 3_600_000;
 
 /// Returns the problem of a schedule with these runs, oldest first.
 pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<ProblemView> {
-    let problem = |kind, text: String, run: &ScheduledRun| {
+    let problem_of = |kind, text: String, run: &ScheduledRun| {
         ProblemView::new(kind, Subject::Schedule(name.clone()), text)
             .since(run.planned)
             .remedy(Remedy::view_runs(name))
     };
+
     if let Some(run) = hung_run(runs) {
         let mut hung_problem =
-            problem(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
+            problem_of(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
                 .detail("Its run does not end, so later runs do not start.");
         hung_problem.remedies.extend(run.task.map(Remedy::cancel_run));
         return Some(hung_problem);
     }
-    let is_open = runs.iter().any(|run| run.state == RunState::Running);
-    let is_concluded = |run: &&ScheduledRun| {
-        matches!(run.state, RunState::Done | RunState::Failed | RunState::Missed)
-    };
-    let last = runs.iter().rfind(is_concluded)?;
-    let is_cancelled = last.reason.as_ref().is_some_and(|reason| reason.as_str() == "cancelled");
-    let problem = if is_cancelled {
-        problem(ProblemKind::ScheduleFailed, format!("The last run of {name} was cancelled"), last)
+
+    // A run that was skipped or is still running does not hide an earlier failure.
+    let last = runs
+        .iter()
+        .rfind(|run| matches!(run.state, RunState::Done | RunState::Failed | RunState::Missed))?;
+    let reason = last.reason.as_ref().map_or("", |reason| reason.as_str());
+    let is_running = runs.iter().any(|run| run.state == RunState::Running);
+
+    let problem = if reason == "cancelled" {
+        let text = format!("The last run of {name} was cancelled");
+        problem_of(ProblemKind::ScheduleFailed, text, last)
             .detail("Its work is not done until the next run.")
     } else if last.state == RunState::Failed {
-        problem(ProblemKind::ScheduleFailed, format!("Schedule {name} failed"), last)
-            .detail(failure_detail(last.reason.as_ref().map_or("", |reason| reason.as_str())))
-    } else if last.state == RunState::Missed && !is_open {
-        problem(ProblemKind::ScheduleMissed, format!("Schedule {name} missed its run"), last)
+        problem_of(ProblemKind::ScheduleFailed, format!("Schedule {name} failed"), last)
+            .detail(failure_detail(reason))
+    } else if last.state == RunState::Missed && !is_running {
+        problem_of(ProblemKind::ScheduleMissed, format!("Schedule {name} missed its run"), last)
             .detail("No computer could start it at the planned time.")
     } else {
         return None;
     };
-    Some(if is_open { problem } else { problem.remedy(Remedy::run_schedule(name)) })
+
+    if is_running {
+        return Some(problem);
+    }
+    Some(problem.remedy(Remedy::run_schedule(name)))
 }
 
 /// Words the reason of a failure. The output is not quoted: it may contain secrets, and the detail
@@ -53,6 +64,7 @@ fn failure_detail(reason: &str) -> String {
     if reason.starts_with("exit code ") {
         return format!("Its command ended with {reason}. For the cause, see the run's output.");
     }
+
     reason.to_owned()
 }
 
@@ -60,9 +72,13 @@ fn failure_detail(reason: &str) -> String {
 fn hung_run(runs: &VecDeque<ScheduledRun>) -> Option<&ScheduledRun> {
     let mut later_runs = runs.iter().skip_while(|run| run.state != RunState::Running);
     let open_run = later_runs.next()?;
+
+    // One entry may stand for several planned times.
     let overlaps: u32 = later_runs.map(|run| run.count).fold(0, u32::saturating_add);
     let outlasted_ms = runs.back()?.planned.0.saturating_sub(open_run.planned.0);
-    (overlaps > TOLERATED_OVERLAPS || outlasted_ms >= LONG_RUN_MS).then_some(open_run)
+
+    let is_hung = overlaps > TOLERATED_OVERLAPS || outlasted_ms >= LONG_RUN_MS;
+    if is_hung { Some(open_run) } else { None }
 }
 
 #[cfg(test)]

@@ -9,22 +9,29 @@ use covey_types::{Name, alert::Subject};
 /// Returns a problem for each agent with snapshots among the `damaged` trees.
 pub(super) fn problems(damaged: &[DamagedTree]) -> Vec<ProblemView> {
     let mut counts = BTreeMap::<Name, usize>::new();
-    for name in damaged.iter().filter_map(|tree| Name::new(tree.owner.strip_prefix("data/")?).ok())
-    {
-        *counts.entry(name).or_default() += 1;
+    for tree in damaged {
+        // The snapshots of an agent have the owner `data/NAME`; other trees are not snapshots.
+        if let Some(agent) = tree.owner.strip_prefix("data/")
+            && let Ok(name) = Name::new(agent)
+        {
+            *counts.entry(name).or_default() += 1;
+        }
     }
-    let problem = |(name, count): (Name, usize)| {
-        let text = match count {
-            1 => format!("A snapshot of {name} is damaged on this computer"),
-            _ => format!("{count} snapshots of {name} are damaged on this computer"),
-        };
-        let remedy = Remedy::view_snapshots(&name);
-        ProblemView::new(ProblemKind::SnapshotDamaged, Subject::Agent(name), text)
-            .detail(
-                "Check its disk, and start the other computers: one of them may have the missing \
-                 parts. The intact files can still be downloaded.",
-            )
-            .remedy(remedy)
+
+    counts.into_iter().map(|(name, count)| problem(name, count)).collect()
+}
+
+fn problem(name: Name, count: usize) -> ProblemView {
+    let text = match count {
+        1 => format!("A snapshot of {name} is damaged on this computer"),
+        _ => format!("{count} snapshots of {name} are damaged on this computer"),
     };
-    counts.into_iter().map(problem).collect()
+    let remedy = Remedy::view_snapshots(&name);
+
+    ProblemView::new(ProblemKind::SnapshotDamaged, Subject::Agent(name), text)
+        .detail(
+            "Check its disk, and start the other computers: one of them may have the missing \
+             parts. The intact files can still be downloaded.",
+        )
+        .remedy(remedy)
 }

@@ -1,4 +1,8 @@
 //! Lack of a majority on the survivor of two computers, which continues alone.
+//!
+//! The survivor runs jobs and schedules in an *overlay*: a copy of the cluster state whose changes
+//! it keeps in a journal and enters into the Raft log later. At first this is only a quiet notice.
+//! If the other computer stays away, it becomes a warning that offers a forced recovery.
 
 use std::{path::Path, time::Duration};
 
@@ -27,14 +31,20 @@ impl SurvivorWatch {
         now: Instant,
         alone_in: Option<ClusterId>,
     ) -> Option<ProblemView> {
-        self.since = alone_in.map(|_| self.since.unwrap_or(now));
+        let Some(cluster) = alone_in else {
+            self.since = None;
+            return None;
+        };
+        let alone_since = *self.since.get_or_insert(now);
+
         let text = "Jobs and schedules continue on this computer";
-        let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(alone_in?), text);
+        let problem = ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(cluster), text);
         let waiting =
             "Settings, sessions, auctions, locks and exclusive agents wait for the other computer.";
-        if now - self.since? < Self::RECOVERY_OFFER_DELAY {
+        if now - alone_since < Self::RECOVERY_OFFER_DELAY {
             return Some(problem.detail(waiting).quiet());
         }
+
         let problem = problem
             .detail(format!("{waiting} If it is lost for good, recover without it."))
             .remedy(Remedy::view_recovery());

@@ -1,4 +1,8 @@
 //! Access checks of the HTTP endpoint: host name, origin and token.
+//!
+//! The checks of host name and origin keep foreign web pages out, and apply to every route. The
+//! token then decides what a client may do: the token of the node has the rights of its user, the
+//! token of a running agent or job has fewer, and the token for metrics reads only `/metrics`.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -23,21 +27,31 @@ pub(super) async fn origin(
     request: Request,
     next: Next,
 ) -> ApiResult<Response> {
-    let headers = request.headers();
-    let host = single_header(headers, &header::HOST);
-    let host_is_ours = host.is_some_and(is_loopback);
-    let origin_is_ours = !headers.contains_key(header::ORIGIN)
-        || single_header(headers, &header::ORIGIN)
-            .and_then(|origin| origin.strip_prefix("http://"))
-            .zip(host)
-            .is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host));
-    if host_is_ours && origin_is_ours {
-        Ok(next.run(request).await)
-    } else if request.uri().path().starts_with("/api/") {
-        Err(ErrorCode::ForeignOrigin.into())
-    } else {
-        Ok((StatusCode::FORBIDDEN, access_help(shared.address)).into_response())
+    if is_own_origin(request.headers()) {
+        return Ok(next.run(request).await);
     }
+    if request.uri().path().starts_with("/api/") {
+        return Err(ErrorCode::ForeignOrigin.into());
+    }
+
+    // Outside the API, the reader is probably a person with a browser.
+    Ok((StatusCode::FORBIDDEN, access_help(shared.address)).into_response())
+}
+
+/// Returns `true` if `Host` is a loopback name, and `Origin` is absent or names that same host.
+fn is_own_origin(headers: &HeaderMap) -> bool {
+    let Some(host) = single_header(headers, &header::HOST) else { return false };
+    if !is_loopback(host) {
+        return false;
+    }
+
+    // Clients such as the command line send no origin.
+    if !headers.contains_key(header::ORIGIN) {
+        return true;
+    }
+
+    let Some(origin) = single_header(headers, &header::ORIGIN) else { return false };
+    origin.strip_prefix("http://").is_some_and(|origin_host| origin_host.eq_ignore_ascii_case(host))
 }
 
 /// Aborts a pending request with the token of the node once that token is replaced, except for the
@@ -51,6 +65,7 @@ pub(super) async fn until_replaced(
     let has_token = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
     let command = request.uri().path().strip_prefix("/api/command/");
     let can_end = has_token && command != Some(ReplaceToken::COMMAND);
+
     tokio::select! {
         response = next.run(request) => Ok(response),
         () = replaced, if can_end => Err(ErrorCode::Unauthorized.into()),
@@ -81,7 +96,7 @@ pub(super) async fn token(
     Ok(next.run(request).await)
 }
 
-/// Rejects requests without the token for metrics, or the token of the node.
+/// Rejects requests that have neither the token for metrics nor the token of the node.
 pub(super) async fn metrics_token(
     State(shared): State<Arc<HttpState>>,
     request: Request,
@@ -90,27 +105,30 @@ pub(super) async fn metrics_token(
     if bearer(request.headers()).is_some_and(|text| shared.token.get().for_metrics().is(text)) {
         return Ok(next.run(request).await);
     }
+
     token(State(shared), request, next).await
 }
 
-/// Returns the control interface with the rights of the first valid token: that of the node, or that
-/// of a running program.
+/// Returns the control interface with the rights of the first valid token, which belongs either to
+/// the node or to a running program.
 pub(super) fn authenticate(
     shared: &HttpState,
     tokens: impl IntoIterator<Item = impl AsRef<str>>,
 ) -> ApiResult<Control> {
-    let control_for = |text: &str| {
+    for token in tokens {
+        let text = token.as_ref();
         if shared.token.is(text) {
-            Some(shared.control.clone())
-        } else {
-            shared.control.for_token(text)
+            return Ok(shared.control.clone());
         }
-    };
-    let control = tokens.into_iter().find_map(|token| control_for(token.as_ref()));
-    control.ok_or_else(|| ErrorCode::Unauthorized.into())
+        if let Some(control) = shared.control.for_token(text) {
+            return Ok(control);
+        }
+    }
+
+    Err(ErrorCode::Unauthorized.into())
 }
 
-/// Rejects programs.
+/// Rejects agents and jobs, so that only the user of the node passes.
 pub(super) fn require_user(control: &Control) -> ApiResult<()> {
     if control.caller.program.is_none() {
         return Ok(());
@@ -138,5 +156,10 @@ pub(super) fn bearer(headers: &HeaderMap) -> Option<&str> {
 /// Returns the value of a header that occurs exactly once.
 pub(super) fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let mut values = headers.get_all(name).iter();
-    values.next().filter(|_| values.next().is_none()).and_then(|value| value.to_str().ok())
+    let value = values.next()?;
+    if values.next().is_some() {
+        return None;
+    }
+
+    value.to_str().ok()
 }

@@ -1,4 +1,8 @@
 //! Upload and download of stored files, as tar archives.
+//!
+//! Clients use these routes to send the input files of jobs and to get the result files. The blob
+//! store reads and writes archives with blocking calls, so each transfer runs on a blocking thread
+//! that is bridged to the HTTP body. A guard protects the files from eviction during the transfer.
 
 use std::{
     io::{self, Write},
@@ -30,8 +34,8 @@ use crate::control::{ApiResult, Control, ErrorCode};
 const REQUIRED_ROLE: Role = Role::Operator;
 /// Size in bytes of the buffer for a slow reader; equals the average size of a chunk.
 const PIPE_LEN: usize = 64 << 10;
-/// Time for which new files are kept without an owner. Meanwhile the client submits their jobs, and
-/// the node compares the owners with the open jobs twice.
+/// Time for which uploaded files are kept although no job refers to them. It is long enough for the
+/// client to submit its jobs, and for the node to check twice which files the open jobs need.
 const UNOWNED_TTL: Duration = Duration::from_secs(10);
 /// Timeout of a transfer without progress. An open transfer blocks the eviction of its content, and
 /// a person may have suspended the client for hours.
@@ -69,9 +73,11 @@ pub(super) async fn put(
     body: Body,
 ) -> ApiResult<Json<StoredTree>> {
     authorise(&control).await?;
+
     let content = &control.node.parts.content;
     let archive = StreamReader::new(Box::pin(with_stall_timeout(body.into_data_stream())));
     let mut archive = SyncIoBridge::new(archive);
+
     let guard = content.store().guard();
     let upload = content.run(move |store| {
         let result = store.put_archive(&mut archive);
@@ -80,15 +86,21 @@ pub(super) async fn put(
             // everything. A failure to drain does not matter then.
             drop(io::copy(&mut archive, &mut io::sink()));
         }
+
         let id = result?;
         Ok(StoredTree { id, size: store.summary(id)?.size })
     });
     let tree = upload.await?;
+
     content.provide(tree.id);
+
+    // Nothing refers to the files until the client submits its jobs, so the guard must outlive
+    // this request.
     control.node.parts.tasks.spawn(async move {
         sleep(UNOWNED_TTL).await;
         drop(guard);
     });
+
     Ok(Json(tree))
 }
 
@@ -100,22 +112,26 @@ pub(super) async fn get(
     uri: Uri,
 ) -> ApiResult<Response> {
     authorise(&control).await?;
-    let invalid =
-        || ErrorCode::BadArguments { reason: "an id has 64 hexadecimal digits".to_owned() };
-    let id: ContentId = id.parse().map_err(|_| invalid())?;
-    let path_and_query = uri.into_parts().path_and_query;
-    let holder: Option<NodeId> = path_and_query
-        .and_then(|path_and_query| path_and_query.query()?.strip_prefix("from=")?.parse().ok());
+
+    let id: ContentId = id.parse().map_err(|_| ErrorCode::BadArguments {
+        reason: "an id has 64 hexadecimal digits".to_owned(),
+    })?;
+    let holder: Option<NodeId> =
+        uri.query().and_then(|query| query.strip_prefix("from=")?.parse().ok());
+
     let content = &control.node.parts.content;
     let guard = content.store().guard();
     content.fetch(id, holder.as_slice()).await?;
+
     let store = content.store().clone();
     let runtime = Handle::current();
     let body = streamed(move |pipe| {
         let pipe = ClientPipe { pipe: pipe.into_inner(), runtime };
+        // The guard moves into the writer, because the body is sent after this handler returns.
         let _guard = guard;
         store.write_archive(id, pipe).map_err(io::Error::other)
     });
+
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())
 }
 
@@ -148,10 +164,14 @@ pub fn streamed(
     let (write_end, read_end) = tokio::io::duplex(PIPE_LEN);
     let pipe = SyncIoBridge::new(write_end);
     let writer = spawn_blocking(move || write(pipe));
+
+    // The pipe ends in the same way after a success and a failure, so a last item of the stream
+    // carries the result of the writer.
     let end = stream::once(async move {
         writer.await.map_err(io::Error::other)??;
         Ok::<_, io::Error>(Bytes::new())
     });
+
     Body::from_stream(ReaderStream::with_capacity(read_end, PIPE_LEN).chain(end))
 }
 

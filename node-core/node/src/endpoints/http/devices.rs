@@ -1,7 +1,8 @@
 //! Routes of the panel for paired devices, which arrive over HTTPS.
 //!
-//! A device shows its own key. The token of the node and those of programs count for nothing here,
-//! and no route of the loopback endpoint exists here unless it is listed below.
+//! A paired device, such as a phone, uses the panel without running Covey. It authenticates with
+//! its own key, which it got in exchange for a pairing code. The tokens of the node and of programs
+//! are not accepted here, and only the routes listed below are reachable.
 
 use axum::{
     Extension, Json, Router,
@@ -32,6 +33,7 @@ pub(super) fn router(control: Control) -> Router {
         .route("/api/command/{name}", post(command))
         .route("/api/subscribe", get(subscribe))
         .route_layer(middleware::from_fn_with_state(control.clone(), until_revoked));
+
     Router::new()
         .route("/api/pair", post(pair))
         .merge(for_paired_devices)
@@ -42,7 +44,8 @@ pub(super) fn router(control: Control) -> Router {
         .with_state(control)
 }
 
-/// Rejects all requests while no device is paired or pairing, and always those of foreign pages.
+/// Rejects all requests while no device is paired or pairing. Requests from pages of another origin
+/// are always rejected.
 async fn admit(
     State(control): State<Control>,
     request: Request,
@@ -52,21 +55,30 @@ async fn admit(
         if request.uri().path().starts_with("/api/") {
             return Err(ErrorCode::Unauthorized.into());
         }
+
         let text = "This device is not paired. Pair it in the settings of Covey on a computer.\n";
         return Ok((StatusCode::UNAUTHORIZED, text).into_response());
     }
+
     if !is_from_own_page(request.headers()) {
         return Err(ErrorCode::ForeignOrigin.into());
     }
+
     Ok(next.run(request).await)
 }
 
+/// Returns `true` if the request states no origin, or the origin of the panel itself.
 fn is_from_own_page(headers: &HeaderMap) -> bool {
-    !headers.contains_key(header::ORIGIN)
-        || auth::single_header(headers, &header::ORIGIN)
-            .and_then(|origin| origin.strip_prefix("https://"))
-            .zip(auth::single_header(headers, &header::HOST))
-            .is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host))
+    if !headers.contains_key(header::ORIGIN) {
+        return true;
+    }
+
+    let Some(origin) = auth::single_header(headers, &header::ORIGIN) else { return false };
+    let Some(host) = auth::single_header(headers, &header::HOST) else { return false };
+
+    origin
+        .strip_prefix("https://")
+        .is_some_and(|origin_host| origin_host.eq_ignore_ascii_case(host))
 }
 
 /// Rejects a request without the key of a device, and aborts it once that key is revoked. The
@@ -77,9 +89,10 @@ async fn until_revoked(
     next: Next,
 ) -> ApiResult<Response> {
     let keys = control.node.parts.https.devices().keys.clone();
-    let key = presented_key(request.headers()).and_then(|secret| keys.find(secret));
-    let key = key.ok_or(ErrorCode::Unauthorized)?;
+    let secret = presented_key(request.headers()).ok_or(ErrorCode::Unauthorized)?;
+    let key = keys.find(secret).ok_or(ErrorCode::Unauthorized)?;
     request.extensions_mut().insert(key.clone());
+
     tokio::select! {
         biased;
         () = keys.wait_for_revocation(key) => Err(ErrorCode::Unauthorized.into()),
@@ -89,10 +102,13 @@ async fn until_revoked(
 
 /// Returns the bearer token, or for a WebSocket the protocol after `covey`.
 fn presented_key(headers: &HeaderMap) -> Option<&str> {
-    auth::bearer(headers).or_else(|| {
-        let protocols = auth::single_header(headers, &header::SEC_WEBSOCKET_PROTOCOL)?;
-        protocols.strip_prefix("covey,").map(str::trim)
-    })
+    if let Some(token) = auth::bearer(headers) {
+        return Some(token);
+    }
+
+    // A browser cannot set the `Authorization` header on a WebSocket.
+    let protocols = auth::single_header(headers, &header::SEC_WEBSOCKET_PROTOCOL)?;
+    protocols.strip_prefix("covey,").map(str::trim)
 }
 
 /// Exchanges the pairing code, which is the bearer token of the request, for a key.
@@ -107,13 +123,15 @@ async fn describe(Extension(key): Extension<DeviceKey>) -> Json<Value> {
     Json(json!({ "role": key.scope }))
 }
 
+/// Executes a command with the rights of the device.
 async fn command(
     State(control): State<Control>,
     Extension(key): Extension<DeviceKey>,
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
-    call_as_device(control, key, &name, super::parse_arguments(body)?).await.map(Json)
+    let arguments = super::parse_arguments(body)?;
+    call_as_device(control, key, &name, arguments).await.map(Json)
 }
 
 /// Opens a socket for subscriptions, whose topics every role may read.
@@ -122,8 +140,10 @@ async fn subscribe(
     Extension(key): Extension<DeviceKey>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
+    // The socket outlives the request, so the `until_revoked` middleware cannot close it.
     let revoked = control.node.parts.https.devices().keys.clone().wait_for_revocation(key);
     let withdrawn = control.node.parts.https.panel_withdrawn();
+
     let upgrade = upgrade.protocols(["covey"]).max_message_size(socket::MAX_MESSAGE_LEN);
     upgrade.on_upgrade(|stream| async move {
         tokio::select! {

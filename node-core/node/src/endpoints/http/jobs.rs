@@ -1,5 +1,8 @@
-//! WebSocket for clients that run jobs. The jobs are cancelled when the connection closes, even if
-//! the client crashed.
+//! WebSocket for clients that run jobs, such as `covey run` and `covey map`.
+//!
+//! A job is one run of a command on one node; a map is a set of jobs, one for each input. The
+//! client sends `JobRequest`s, and receives `JobReply`s as text and the output of jobs as binary
+//! messages. The jobs are cancelled when the connection closes, even if the client crashed.
 
 mod map;
 
@@ -43,9 +46,11 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of jobs in one message. At 64 KiB per job, the message has half the size that the
 /// client accepts.
 const MAX_JOBS_PER_MESSAGE: usize = 128;
-/// Number of attempts to cancel the jobs of a disconnected client, and the pause between them. A
-/// leader change takes a second, and the reboot of a voter a minute.
-const CANCEL_ATTEMPTS: (u32, Duration) = (60, Duration::from_secs(1));
+/// Number of attempts to cancel the jobs of a disconnected client. The attempts span a minute, the
+/// time for the reboot of a voter.
+const CANCEL_ATTEMPTS: u32 = 60;
+/// Pause between two attempts to cancel jobs; about the duration of a leader change.
+const CANCEL_PAUSE: Duration = Duration::from_secs(1);
 
 /// Jobs of a connected client.
 struct ClientJobs {
@@ -54,13 +59,17 @@ struct ClientJobs {
     /// Ids of the client's jobs that have not ended.
     open: BTreeSet<u64>,
     map: Option<ClientMap>,
+    /// Queue of the messages to the client.
     messages: mpsc::Sender<Message>,
     /// Tasks that stream output or fetch files for the client.
     tasks: JoinSet<()>,
 }
 
+/// The one map that a connection may run.
 enum ClientMap {
+    /// Running map, which ends with the connection.
     Attached(AttachedMap),
+    /// Detached map whose jobs the client is sending.
     Upload(MapUpload),
 }
 
@@ -71,14 +80,18 @@ pub(super) async fn open(
 ) -> ApiResult<Response> {
     let control = socket::authenticate(&shared, request.headers())?;
     control.caller.check_command("job.run").await?;
-    let serve_client = move |shared, socket| serve(shared, control, socket);
-    socket::accept(shared, request, MAX_MESSAGE_LEN, serve_client).await
+
+    socket::accept(shared, request, MAX_MESSAGE_LEN, move |shared, socket| {
+        serve(shared, control, socket)
+    })
+    .await
 }
 
+/// Serves a client until it disconnects or loses its access, and then cancels its jobs.
 async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
     let access_ended = shared.access_ended();
-    // A program has its own token, which outlasts a replacement of the node's.
+    // A program has its own token, which stays valid when the token of the node is replaced.
     let has_node_token = control.caller.program.is_none();
     let open = BTreeSet::new();
     let mut jobs = ClientJobs { control, open, map: None, messages, tasks: JoinSet::new() };
@@ -91,14 +104,15 @@ async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
         () = access_ended, if has_node_token => {}
         () = shared.closed() => {}
     }
+
     Box::pin(jobs.cancel()).await;
 }
 
-/// Sends the queued messages. After a failure it discards them, and leaves the end to the reader,
-/// which may be in the middle of a submission.
+/// Sends the queued messages. Errors are ignored, because returning would also cancel the reader,
+/// which may be in the middle of a submission. The reader notices the disconnect by itself.
 async fn write(mut socket: SplitSink<WebSocket, Message>, mut queue: mpsc::Receiver<Message>) {
     while let Some(message) = queue.recv().await {
-        drop(socket.send(message).await);
+        let _ = socket.send(message).await;
     }
 }
 
@@ -116,7 +130,8 @@ impl ClientJobs {
                     Some(Ok(Message::Text(text))) => {
                         let Ok(request) = serde_json::from_str(text.as_str()) else { return };
                         match self.on_request(request).await {
-                            Ok(answer) => Vec::from_iter(answer),
+                            Ok(Some(answer)) => vec![answer],
+                            Ok(None) => Vec::new(),
                             Err(error) => vec![JobReply::Error(error)],
                         }
                     }
@@ -130,6 +145,7 @@ impl ClientJobs {
                     if changed.is_err() {
                         return;
                     }
+
                     next_check = Instant::now() + CHECK_INTERVAL;
                     self.take_ended_jobs()
                 }
@@ -141,10 +157,12 @@ impl ClientJobs {
         }
     }
 
+    /// Handles a request of the client, and returns the immediate reply if there is one.
     async fn on_request(&mut self, request: JobRequest) -> ApiResult<Option<JobReply>> {
+        // A `JoinSet` keeps its finished tasks until they are joined.
         while self.tasks.try_join_next().is_some() {}
-        let control = &self.control;
 
+        let control = &self.control;
         match request {
             JobRequest::Run(jobs) => {
                 let response = control.call("job.run", to_json(&jobs)).await?;
@@ -154,9 +172,13 @@ impl ClientJobs {
             }
             JobRequest::Map(request) => self.start_map(request).await,
             JobRequest::Supply(jobs) => match &mut self.map {
-                Some(ClientMap::Attached(map)) => map.supply(control, jobs).await.map(|()| None),
-                Some(ClientMap::Upload(map)) => {
-                    Ok(map.add(control, jobs).await?.map(JobReply::Detached))
+                Some(ClientMap::Attached(map)) => {
+                    map.supply(control, jobs).await?;
+                    Ok(None)
+                }
+                Some(ClientMap::Upload(upload)) => {
+                    let started_map = upload.add(control, jobs).await?;
+                    Ok(started_map.map(JobReply::Detached))
                 }
                 None => {
                     Err(ErrorCode::BadArguments { reason: "no map has begun".to_owned() }.into())
@@ -168,6 +190,7 @@ impl ClientJobs {
             }
             JobRequest::Read { job, follows, is_exact } => {
                 control.caller.check_job_access(job)?;
+
                 let part = if follows { OutputPart::Whole } else { OutputPart::Written };
                 let form = if is_exact { OutputForm::Exact } else { OutputForm::Masked };
                 self.tasks.spawn(send_output(
@@ -188,6 +211,7 @@ impl ClientJobs {
             return Err(ErrorCode::BadArguments { reason }.into());
         }
 
+        // A detached map runs without its client, so it needs all of its jobs in advance.
         if request.detach {
             let indexes = 0..request.size;
             self.map = Some(ClientMap::Upload(MapUpload::begin(&self.control, request).await?));
@@ -203,17 +227,26 @@ impl ClientJobs {
     /// files is reported later, once the files have been fetched.
     fn take_ended_jobs(&mut self) -> Vec<JobReply> {
         let ended_jobs = self.control.caller.task_client.ended_jobs(&self.open).unwrap_or_default();
-        for (id, _) in &ended_jobs {
-            self.open.remove(id);
+
+        let mut jobs_without_files = Vec::new();
+        for (id, view) in ended_jobs {
+            self.open.remove(&id);
+
+            // A job that was already evicted from the cluster state has no view.
+            let Some(job) = view else { continue };
+
+            let has_files = job.result.as_ref().is_some_and(|result| result.fetched.is_some());
+            if has_files {
+                self.tasks.spawn(report_fetched(self.control.clone(), job, self.messages.clone()));
+            } else {
+                jobs_without_files.push(job);
+            }
         }
-        let (jobs_with_files, other_jobs): (Vec<JobView>, Vec<JobView>) = ended_jobs
-            .into_iter()
-            .filter_map(|(_, job)| job)
-            .partition(|job| job.result.as_ref().is_some_and(|result| result.fetched.is_some()));
-        for job in jobs_with_files {
-            self.tasks.spawn(report_fetched(self.control.clone(), job, self.messages.clone()));
-        }
-        other_jobs.chunks(MAX_JOBS_PER_MESSAGE).map(|jobs| JobReply::Ended(jobs.to_vec())).collect()
+
+        jobs_without_files
+            .chunks(MAX_JOBS_PER_MESSAGE)
+            .map(|jobs| JobReply::Ended(jobs.to_vec()))
+            .collect()
     }
 
     /// Cancels the jobs of a client that has gone.
@@ -225,16 +258,15 @@ impl ClientJobs {
         }
 
         let open: Vec<u64> = open.into_iter().collect();
-        let (attempts, pause) = CANCEL_ATTEMPTS;
         for jobs in open.chunks(Tasks::MAX_SUBMISSION) {
-            for _ in 0..attempts {
+            for _ in 0..CANCEL_ATTEMPTS {
                 match control.caller.task_client.cancel(jobs.to_vec()).await {
                     Ok(_) | Err(ProposeError::Refused(_)) => break,
                     Err(error) => {
                         tracing::debug!(%error, "cannot cancel the jobs of a disconnected client");
                     }
                 }
-                sleep(pause).await;
+                sleep(CANCEL_PAUSE).await;
             }
         }
     }
@@ -259,7 +291,7 @@ async fn fetch_result(control: &Control, job: &JobView) {
 
 async fn reply(messages: &mpsc::Sender<Message>, reply: JobReply) {
     // Sending fails only if the client has disconnected.
-    drop(messages.send(to_text(&reply)).await);
+    let _ = messages.send(to_text(&reply)).await;
 }
 
 /// Sends the output of a job, followed by an empty message or by the error.
@@ -271,21 +303,27 @@ async fn send_output(
     messages: mpsc::Sender<Message>,
 ) {
     let (frames, mut output) = mpsc::channel(FRAME_QUEUE_CAPACITY);
+
     let read_output = async move {
         let result = control.node.parts.jobs.read(job, part, form, &frames).await;
+        // Closing the channel ends `forward_output`.
         drop(frames);
         result
     };
     let forward_output = async {
         while let Some(frame) = output.recv().await {
-            drop(messages.send(Message::Binary(job::to_message(frame).into())).await);
+            // Sending fails only if the client has disconnected.
+            let _ = messages.send(Message::Binary(job::to_message(frame).into())).await;
         }
     };
-    let last_message = match tokio::join!(read_output, forward_output) {
-        (Ok(()), ()) => Message::Binary(Vec::new().into()),
-        (Err(error), ()) => to_text(&JobReply::Error(error.into())),
+
+    let (result, ()) = tokio::join!(read_output, forward_output);
+
+    let last_message = match result {
+        Ok(()) => Message::Binary(Vec::new().into()),
+        Err(error) => to_text(&JobReply::Error(error.into())),
     };
-    drop(messages.send(last_message).await);
+    let _ = messages.send(last_message).await;
 }
 
 fn to_text(reply: &JobReply) -> Message {

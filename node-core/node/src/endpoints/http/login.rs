@@ -1,6 +1,9 @@
-//! Single-use login addresses, for browsers that a program starts. All users of a computer can read
-//! the command line of the browser, so the address must not contain the token, and on Linux it
-//! works only for the user of the node.
+//! Single-use login addresses, for browsers that a program such as `covey open` starts.
+//!
+//! All users of a computer can read the command line of the browser, so the address must not
+//! contain the token of the node. The program registers a random code instead, and the browser
+//! exchanges that code for the token, once. On Linux the address also works only for the user of
+//! the node.
 
 use std::{collections::VecDeque, net::SocketAddr, time::Duration};
 
@@ -17,9 +20,18 @@ use tokio::{task::spawn_blocking, time::Instant};
 use super::HttpContext;
 use crate::control::Token;
 
-/// Codes of addresses that were not opened yet, with the time of their creation.
+/// Codes of addresses that were not opened yet, oldest first.
 #[derive(Debug, Default)]
-pub(super) struct LoginCodes(Mutex<VecDeque<(String, Instant)>>);
+pub(super) struct LoginCodes {
+    pending: Mutex<VecDeque<PendingLogin>>,
+}
+
+#[derive(Debug)]
+struct PendingLogin {
+    /// The code in its stored form; see `bound_to`.
+    code: String,
+    added_at: Instant,
+}
 
 /// Address of the socket from which a request came.
 #[derive(Clone, Copy, Debug)]
@@ -32,8 +44,12 @@ impl ClientSocket {
         if !cfg!(target_os = "linux") {
             return true;
         }
-        let Some(address) = self.0 else { return false };
-        matches!(spawn_blocking(move || sockets::is_own_client(address, port)).await, Ok(Ok(true)))
+
+        let Self(Some(address)) = self else { return false };
+
+        // A client whose owner cannot be determined is refused.
+        let lookup = spawn_blocking(move || sockets::is_own_client(address, port)).await;
+        matches!(lookup, Ok(Ok(true)))
     }
 }
 
@@ -45,28 +61,30 @@ impl LoginCodes {
     const CAPACITY: usize = 16;
 
     fn add(&self, code: String) {
-        let mut codes = self.0.lock();
-        if codes.len() == Self::CAPACITY {
-            codes.pop_front();
+        let mut pending = self.pending.lock();
+        if pending.len() == Self::CAPACITY {
+            pending.pop_front();
         }
-        codes.push_back((code, Instant::now()));
+        pending.push_back(PendingLogin { code, added_at: Instant::now() });
     }
 
     fn contains(&self, code: &str) -> bool {
-        self.0.lock().iter().any(|(candidate, _)| candidate == code)
+        self.pending.lock().iter().any(|login| login.code == code)
     }
 
     /// Consumes a code; returns `true` if the code was valid.
     fn redeem(&self, code: &str) -> bool {
-        let mut codes = self.0.lock();
-        codes.retain(|(_, added_at)| added_at.elapsed() < Self::VALIDITY);
-        let position = codes.iter().position(|(candidate, _)| candidate == code);
-        position.and_then(|index| codes.remove(index)).is_some()
+        let mut pending = self.pending.lock();
+        pending.retain(|login| login.added_at.elapsed() < Self::VALIDITY);
+
+        let Some(index) = pending.iter().position(|login| login.code == code) else { return false };
+        pending.remove(index);
+        true
     }
 }
 
-/// Returns a code as it is stored. A code that was added under a former token must not yield the
-/// present one.
+/// Returns the stored form of a code: its hash together with the token. A code that was added
+/// before the token was replaced therefore cannot be exchanged for the new token.
 fn bound_to(token: Token, code: &str) -> String {
     blake3::hash(format!("{} {code}", token.reveal()).as_bytes()).to_string()
 }
@@ -86,15 +104,18 @@ pub(super) async fn open(
     let token = shared.token.get();
     let code = bound_to(token, &code);
     let is_known = shared.logins.contains(&code);
+
     // The user is checked before the code is consumed, so that another user cannot use it up.
     if is_known && !client.is_own(shared.address.port()).await {
         let text = "This address works only for the user who runs Covey. Open the address that \
                     `covey open` prints in a terminal.\n";
         return (StatusCode::FORBIDDEN, text).into_response();
     }
+
     if is_known && shared.logins.redeem(&code) {
         return Redirect::to(&format!("/#token={}", token.reveal())).into_response();
     }
+
     let text = "This address has opened the panel before, or is too old. For a new one, run \
                 `covey open`.\n";
     (StatusCode::GONE, text).into_response()

@@ -1,7 +1,9 @@
-//! MCP endpoints: Streamable HTTP at `/mcp`, and a WebSocket for `covey mcp`.
+//! Transports of the Model Context Protocol (MCP): Streamable HTTP at `/mcp`, and a WebSocket for
+//! `covey mcp`. Both pass the requests of an AI assistant to a `ClusterServer`.
 //!
-//! An HTTP client presents a key, which determines its scope. `covey mcp` presents the token of the
-//! node, and states its scope.
+//! The *scope* of an assistant is the set of servers and tools that it may use. An HTTP client
+//! presents a key, which determines its scope. `covey mcp` presents the token of the node, and
+//! states its scope.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
 
@@ -59,7 +61,18 @@ const NO_KEY: &str = "The key is missing, wrong or revoked. The page Models of C
 
 /// Open requests by session and id, which a notification may cancel.
 #[derive(Debug, Default)]
-pub(super) struct OpenMcpCalls(Mutex<BTreeMap<(String, String), AbortHandle>>);
+pub(super) struct OpenMcpCalls {
+    calls: Mutex<BTreeMap<CallId, AbortHandle>>,
+}
+
+/// Identifies a request among the requests of all clients.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct CallId {
+    /// Id of the HTTP session; empty on a socket, and for a client without a session.
+    session: String,
+    /// JSON text of the id that the client gave to the request.
+    request: String,
+}
 
 /// Requests of one socket, and the tasks that handle them.
 #[derive(Debug, Default)]
@@ -79,10 +92,12 @@ pub(super) async fn serve(
     let Some(key) = auth::bearer(&headers).and_then(|secret| keys.find(secret)) else {
         return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
     };
+
     let server = ClusterServer::new(shared.control.clone(), key.name.clone(), key.scope.clone());
     match (method, body) {
         (Method::POST, Ok(body)) => post(&shared, server, key, &headers, &body).await,
         (Method::POST, Err(error)) => error.into_response(),
+        // A GET opens the stream on which the client learns of changed lists.
         (Method::GET, _) => {
             let (sender, messages) = mpsc::channel(MESSAGE_CAPACITY);
             let mut tasks = JoinSet::new();
@@ -102,30 +117,39 @@ async fn post(
     body: &[u8],
 ) -> Response {
     // Replace line breaks, because MCP servers on standard input read one message per line.
-    let replace_line_break = |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
-    let text: Vec<u8> = body.iter().map(replace_line_break).collect();
+    let text: Vec<u8> =
+        body.iter().map(|&byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { byte }).collect();
     let McpMessage { id, method, params } = match McpMessage::read(&text) {
         Ok(message) => message,
         Err(error) => return json(RawValue::NULL.to_owned(), Err(error), 400),
     };
+
     let session = header(request_headers, SESSION_HEADER).unwrap_or_default().to_owned();
+
+    // Only a request has both an id and a method. Other messages get no response.
     let (Some(id), Some(method)) = (id, &method) else {
-        // Without a session, the id may be that of another client's request.
+        // Without a session, the id could belong to a request of another client.
         if method.as_deref() == Some(McpMessage::CANCELLED) && !session.is_empty() {
             shared.mcp_calls.cancel(session, &params);
         }
         return StatusCode::ACCEPTED.into_response();
     };
+
     let lifecycle = match check_headers(&server, request_headers, method, &params) {
         Ok(lifecycle) => lifecycle,
         Err(error) => return json(id, Err(error), 400),
     };
+
+    // These requests may last long and send notifications, so their response is an event stream.
     if matches!(&**method, "tools/call" | "subscriptions/listen") {
         let (sender, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
         let mut tasks = JoinSet::new();
-        let call_id = (session, id.get().to_owned());
+        let call_id = CallId { session, request: id.get().to_owned() };
         let call = tasks.spawn(run(server, lifecycle, id.clone(), method.clone(), params, sender));
         shared.mcp_calls.add(call_id, call);
+
+        // The stateless revision maps some errors to an HTTP status, which cannot change once the
+        // stream has begun. Wait briefly for such an error.
         let mut first_message = None;
         if lifecycle == McpLifecycle::Stateless {
             first_message = timeout(STATUS_TIMEOUT, messages.recv()).await.ok().flatten();
@@ -134,23 +158,27 @@ async fn post(
                 return json(id, Err(error), status);
             }
         }
+
         return events(shared, key, first_message, messages, tasks);
     }
+
     // A plain JSON response cannot carry notifications, so they go to a closed channel.
-    let closed_sender = mpsc::channel(1).0;
+    let (closed_sender, _) = mpsc::channel(1);
     let result = server.handle(lifecycle, &id, method, params, &closed_sender).await;
     let status = match &result {
         Err(error) if lifecycle == McpLifecycle::Stateless => status_of(error),
         _ => 200,
     };
     let mut response = json(id, result, status);
+
     // Assign a session id, which distinguishes clients that use the same request ids.
     if method == "initialize"
-        && let Ok(id) = entropy::bytes::<16>()
-        && let Ok(id) = hex(&id).parse()
+        && let Ok(random) = entropy::bytes::<16>()
+        && let Ok(session_id) = hex(&random).parse()
     {
-        response.headers_mut().insert(SESSION_HEADER, id);
+        response.headers_mut().insert(SESSION_HEADER, session_id);
     }
+
     response
 }
 
@@ -163,14 +191,18 @@ fn check_headers(
     params: &Members,
 ) -> Result<McpLifecycle, McpError> {
     let lifecycle = lifecycle(header(request_headers, REVISION_HEADER), params)?;
-    if lifecycle == McpLifecycle::Stateless {
-        for (name, text) in headers::for_request(method, params, |tool| server.schema(tool)) {
-            if header(request_headers, &name).and_then(headers::decode).as_ref() != Some(&text) {
-                let message = format!("the header {name} must repeat {text:?} of the request");
-                return Err(McpError { code: headers::MISMATCH, message, data: None });
-            }
+    if lifecycle != McpLifecycle::Stateless {
+        return Ok(lifecycle);
+    }
+
+    for (name, expected) in headers::for_request(method, params, |tool| server.schema(tool)) {
+        let actual = header(request_headers, &name).and_then(headers::decode);
+        if actual.as_ref() != Some(&expected) {
+            let message = format!("the header {name} must repeat {expected:?} of the request");
+            return Err(McpError { code: headers::MISMATCH, message, data: None });
         }
     }
+
     Ok(lifecycle)
 }
 
@@ -182,26 +214,32 @@ fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
 /// name of the assistant and its scope.
 pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiResult<Response> {
     let query = request.uri().query().unwrap_or_default();
-    let value_of = |prefix: &str| query.split('&').find_map(|part| part.strip_prefix(prefix));
-    let scope = McpScope::from_query_value(value_of("scope=").unwrap_or_default())
+    let scope = McpScope::from_query_value(query_value(query, "scope="))
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
-    let client = value_of("client=").unwrap_or_default();
+    let client = query_value(query, "client=");
     let client = Name::new(client).map_err(|_| ErrorCode::bad_value("client", client))?;
     let server = ClusterServer::new(shared.control.clone(), client, scope);
-    let serve = |shared: Arc<HttpState>, socket| async move {
+
+    socket::upgrade(shared, request, MAX_BODY_LEN, |shared: Arc<HttpState>, socket| async move {
         let access_ended = shared.access_ended();
         tokio::select! {
-            () = serve_socket(server, socket) => {}
+            () = Box::pin(serve_socket(server, socket)) => {}
             () = access_ended => {}
         }
-    };
-    socket::upgrade(shared, request, MAX_BODY_LEN, serve).await
+    })
+    .await
+}
+
+/// Returns the value of the query parameter that begins with `prefix`; empty if it is missing.
+fn query_value<'a>(query: &'a str, prefix: &str) -> &'a str {
+    query.split('&').find_map(|part| part.strip_prefix(prefix)).unwrap_or_default()
 }
 
 /// Serves a socket until the client closes it, which ends its requests.
 async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
     let (sender, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
     let mut calls = SocketCalls::default();
+
     loop {
         let message = tokio::select! {
             incoming = socket.recv() => match incoming {
@@ -218,6 +256,7 @@ async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
             },
             Some(message) = messages.recv() => message,
         };
+
         if socket.send(Message::Text(message.into())).await.is_err() {
             return;
         }
@@ -233,25 +272,28 @@ fn on_message(
 ) -> Option<String> {
     let server = server.clone();
     let sender = sender.clone();
+
     match (id, method.as_deref()) {
         (Some(id), Some(method)) => {
-            return match lifecycle(stated_revision(&params).as_deref(), &params) {
-                Ok(lifecycle) => {
-                    let call =
-                        run(server, lifecycle, id.clone(), method.to_owned(), params, sender);
-                    calls.begin(id, call)
-                }
-                Err(error) => Some(answer(id, Err(error))),
+            let lifecycle = match lifecycle(stated_revision(&params).as_deref(), &params) {
+                Ok(lifecycle) => lifecycle,
+                Err(error) => return Some(answer(id, Err(error))),
             };
+
+            let call = run(server, lifecycle, id.clone(), method.to_owned(), params, sender);
+            calls.begin(id, call)
         }
         (None, Some(McpMessage::INITIALIZED)) if calls.has_capacity() => {
             calls.tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
+            None
         }
-        (None, Some(McpMessage::CANCELLED)) => calls.open.cancel(String::new(), &params),
+        (None, Some(McpMessage::CANCELLED)) => {
+            calls.open.cancel(String::new(), &params);
+            None
+        }
         // Covey sends no requests to clients, so it expects no responses.
-        _ => {}
+        _ => None,
     }
-    None
 }
 
 /// Handles a request, and sends the response after the notifications about its progress.
@@ -265,7 +307,7 @@ async fn run(
 ) {
     let result = server.handle(lifecycle, &id, &method, params, &sender).await;
     // The client may have gone.
-    drop(sender.send(answer(id, result)).await);
+    let _ = sender.send(answer(id, result)).await;
 }
 
 fn json(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
@@ -282,12 +324,15 @@ fn events(
     messages: mpsc::Receiver<String>,
     tasks: JoinSet<()>,
 ) -> Response {
-    let state = (first_message, messages, tasks);
-    let events = stream::unfold(state, |(first_message, mut messages, tasks)| async move {
-        let message = if first_message.is_some() { first_message } else { messages.recv().await };
-        let event = Event::default().data(message?);
-        Some((Ok::<_, Infallible>(event), (None, messages, tasks)))
+    // The stream owns `tasks` only to keep them alive.
+    let later_messages = stream::unfold((messages, tasks), |(mut messages, tasks)| async move {
+        let message = messages.recv().await?;
+        Some((message, (messages, tasks)))
     });
+    let events = stream::iter(first_message)
+        .chain(later_messages)
+        .map(|message| Ok::<_, Infallible>(Event::default().data(message)));
+
     let revocation = shared.control.node.parts.mcp_keys.clone().wait_for_revocation(key);
     let endpoint_closed = shared.closed();
     let closed = async move {
@@ -296,21 +341,24 @@ fn events(
             () = endpoint_closed => {}
         }
     };
+
     Sse::new(events.take_until(closed)).keep_alive(KeepAlive::default()).into_response()
 }
 
 impl OpenMcpCalls {
-    fn add(&self, key: (String, String), call: AbortHandle) {
-        let mut calls = self.0.lock();
+    /// Registers a request, and forgets the requests that have finished.
+    fn add(&self, id: CallId, call: AbortHandle) {
+        let mut calls = self.calls.lock();
         calls.retain(|_, call| !call.is_finished());
-        calls.insert(key, call);
+        calls.insert(id, call);
     }
 
     /// Cancels the request of `session` that the `params` of a cancellation name.
     fn cancel(&self, session: String, params: &Members) {
         let Some(id) = McpMessage::cancelled(params) else { return };
-        let mut calls = self.0.lock();
-        if let Some(call) = calls.remove(&(session, id.get().to_owned())) {
+
+        let mut calls = self.calls.lock();
+        if let Some(call) = calls.remove(&CallId { session, request: id.get().to_owned() }) {
             call.abort();
         }
     }
@@ -319,6 +367,7 @@ impl OpenMcpCalls {
 impl SocketCalls {
     /// Returns `true` if another task may begin.
     fn has_capacity(&mut self) -> bool {
+        // Finished tasks count until they are joined.
         while self.tasks.try_join_next().is_some() {}
         self.tasks.len() < MAX_CALLS
     }
@@ -333,8 +382,9 @@ impl SocketCalls {
             let text = format!("{MAX_CALLS} requests are open: wait for an answer, or cancel one");
             return Some(answer(id, Err(McpError::failed(text))));
         }
+
         let call = self.tasks.spawn(call);
-        self.open.add((String::new(), id.get().to_owned()), call);
+        self.open.add(CallId { session: String::new(), request: id.get().to_owned() }, call);
         None
     }
 }

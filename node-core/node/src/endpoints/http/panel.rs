@@ -1,4 +1,7 @@
-//! Serves the files of the panel, which are embedded in the binary.
+//! Serves the files of the panel, Covey's web interface.
+//!
+//! The build script embeds the files in the binary. This handler answers every path that is not a
+//! route of the API, both on the loopback endpoint and for paired devices.
 
 use axum::{
     http::{HeaderMap, HeaderValue, Method, StatusCode, Uri, header},
@@ -22,29 +25,35 @@ pub async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Response {
     if method != Method::GET && method != Method::HEAD {
         return StatusCode::METHOD_NOT_ALLOWED.into_response();
     }
+
     let path = match uri.path().trim_start_matches('/') {
         "" => "index.html",
         path => path,
     };
     let mut response = match FILES.iter().find(|file| file.name == path) {
-        Some(file) => {
-            let is_cached = headers.get(header::IF_NONE_MATCH).is_some_and(|tag| tag == file.tag);
-            let mut response = if is_cached {
-                StatusCode::NOT_MODIFIED.into_response()
-            } else {
-                file.data.into_response()
-            };
-            let headers = response.headers_mut();
-            headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type(path)));
-            headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(cache_control(path)));
-            headers.insert(header::ETAG, HeaderValue::from_static(file.tag));
-            response
-        }
+        Some(file) => file_response(file, &headers),
         None => (StatusCode::NOT_FOUND, "There is no such page.\n").into_response(),
     };
+
     // The origin check has validated the header, and browsers always send a host.
     let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
     add_security_headers(response.headers_mut(), host);
+    response
+}
+
+/// Responds with `file`, or with "not modified" if the browser has cached this version.
+fn file_response(file: &File, request_headers: &HeaderMap) -> Response {
+    let is_cached = request_headers.get(header::IF_NONE_MATCH).is_some_and(|tag| tag == file.tag);
+    let mut response = if is_cached {
+        StatusCode::NOT_MODIFIED.into_response()
+    } else {
+        file.data.into_response()
+    };
+
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type(file.name)));
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static(cache_control(file.name)));
+    headers.insert(header::ETAG, HeaderValue::from_static(file.tag));
     response
 }
 
@@ -60,6 +69,7 @@ fn add_security_headers(headers: &mut HeaderMap, host: &str) {
     if let Ok(policy) = policy.try_into() {
         headers.insert(header::CONTENT_SECURITY_POLICY, policy);
     }
+
     for (name, value) in [
         ("x-content-type-options", "nosniff"),
         ("referrer-policy", "no-referrer"),
@@ -78,7 +88,8 @@ fn cache_control(path: &str) -> &'static str {
 
 /// Returns the media type of a panel file.
 fn media_type(path: &str) -> &'static str {
-    match path.rsplit_once('.').map_or("", |(_, extension)| extension) {
+    let (_, extension) = path.rsplit_once('.').unwrap_or_default();
+    match extension {
         "html" => "text/html; charset=utf-8",
         "js" | "mjs" => "text/javascript; charset=utf-8",
         "css" => "text/css; charset=utf-8",

@@ -1,7 +1,10 @@
 //! Page to which a browser returns after the sign-in to a remote MCP server.
 //!
+//! Covey asks a person to sign in by opening a *question* with a link. The answer to that question
+//! is the address to which the browser returns, and this page submits it for the person.
+//!
 //! The page needs no token. It answers only an open question whose link has the same `state`, a
-//! random value that pages, programs and further users of the computer cannot read.
+//! random value that web pages, programs and other users of the computer cannot read.
 
 use axum::{
     extract::State,
@@ -21,12 +24,15 @@ const UNKNOWN: &str =
 pub(super) async fn finish(State(shared): HttpContext, uri: Uri) -> (StatusCode, String) {
     let control = &shared.control;
     let address = format!("{SIGN_IN_CALLBACK}?{}", uri.query().unwrap_or_default());
-    let questions = person::questions(control, ListQuestions { question: None }).await;
-    let question = questions.unwrap_or_default().into_iter().find(|question| {
-        let state = question.link.as_deref().and_then(state_of);
-        state.is_some() && state == state_of(&address)
+
+    let questions =
+        person::questions(control, ListQuestions { question: None }).await.unwrap_or_default();
+    let question = questions.into_iter().find(|question| {
+        let link_state = question.link.as_deref().and_then(state_of);
+        link_state.is_some() && link_state == state_of(&address)
     });
     let Some(question) = question else { return (StatusCode::NOT_FOUND, UNKNOWN.to_owned()) };
+
     let answer = json!({ SIGN_IN_FIELD: address });
     match person::answer(control, AnswerQuestion { question: question.id, answer }).await {
         Ok(()) => (StatusCode::OK, DONE.to_owned()),
@@ -38,8 +44,9 @@ pub(super) async fn finish(State(shared): HttpContext, uri: Uri) -> (StatusCode,
     }
 }
 
-/// Returns the last parameter `state` of a URL. The host appends its own to the address that a
-/// server has named.
+/// Returns the last `state` parameter of a URL. The last one counts, because Covey appends its
+/// `state` to an address that the remote server has chosen.
 fn state_of(url: &str) -> Option<&str> {
-    url.split_once('?')?.1.rsplit('&').find_map(|pair| pair.strip_prefix("state="))
+    let (_, query) = url.split_once('?')?;
+    query.rsplit('&').find_map(|pair| pair.strip_prefix("state="))
 }

@@ -1,11 +1,15 @@
-//! Subscriptions over a WebSocket: each message to the client is a list of frames.
+//! Subscriptions over a WebSocket, which keep the panel up to date.
+//!
+//! A client subscribes to topics. Each subscription has a task that queues *frames*, the updates of
+//! its topic, and each message to the client is a list of frames. The sockets for jobs and for MCP
+//! share the authentication and the upgrade of this module.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use axum::{
     extract::{
         FromRequestParts as _, Request, State,
-        ws::{Message, WebSocket, WebSocketUpgrade, rejection::WebSocketUpgradeRejection},
+        ws::{Message, WebSocket, WebSocketUpgrade},
     },
     http::{HeaderMap, header},
     response::{IntoResponse as _, Response},
@@ -69,7 +73,9 @@ pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     max_message_len: usize,
     serve: impl FnOnce(Arc<HttpState>, WebSocket) -> F + Send + 'static,
 ) -> ApiResult<Response> {
-    auth::require_user(&authenticate(&shared, request.headers())?)?;
+    let control = authenticate(&shared, request.headers())?;
+    auth::require_user(&control)?;
+
     accept(shared, request, max_message_len, serve).await
 }
 
@@ -80,24 +86,27 @@ pub(super) async fn accept<F: Future<Output = ()> + Send + 'static>(
     max_message_len: usize,
     serve: impl FnOnce(Arc<HttpState>, WebSocket) -> F + Send + 'static,
 ) -> ApiResult<Response> {
-    let replaced = shared.token.replaced();
+    let token_replaced = shared.token.replaced();
+
     let (mut parts, _) = request.into_parts();
-    let upgrade = WebSocketUpgrade::from_request_parts(&mut parts, &()).await;
-    Ok(match upgrade {
-        Ok(upgrade) => upgrade.protocols(["covey"]).max_message_size(max_message_len).on_upgrade(
-            |socket| async move {
-                // A client can delay the upgrade until after a replacement of the token.
-                if replaced.now_or_never().is_none() {
-                    serve(shared, socket).await;
-                }
-            },
-        ),
-        Err(rejection) => WebSocketUpgradeRejection::into_response(rejection),
-    })
+    let upgrade = match WebSocketUpgrade::from_request_parts(&mut parts, &()).await {
+        Ok(upgrade) => upgrade.protocols(["covey"]).max_message_size(max_message_len),
+        Err(rejection) => return Ok(rejection.into_response()),
+    };
+
+    Ok(upgrade.on_upgrade(|socket| async move {
+        // A client can delay the upgrade until its token has been replaced.
+        let is_token_current = token_replaced.now_or_never().is_none();
+        if is_token_current {
+            serve(shared, socket).await;
+        }
+    }))
 }
 
 /// Returns the control interface with the rights of the token among the WebSocket protocols.
 pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult<Control> {
+    // A browser cannot set the `Authorization` header on a WebSocket, so the client offers `covey`
+    // as the first protocol, followed by the token.
     let mut protocols = headers
         .get_all(header::SEC_WEBSOCKET_PROTOCOL)
         .iter()
@@ -107,6 +116,7 @@ pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult
     if protocols.next() != Some("covey") {
         return Err(ErrorCode::Unauthorized.into());
     }
+
     auth::authenticate(shared, protocols)
 }
 
@@ -124,6 +134,7 @@ pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
     let (frames, mut queue) = mpsc::channel(QUEUE_CAPACITY);
     let mut subscriptions =
         SocketSubscriptions { control, frames, tasks: JoinSet::new(), by_id: BTreeMap::new() };
+
     loop {
         let frame = tokio::select! {
             incoming = socket.recv() => match incoming {
@@ -138,10 +149,14 @@ pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
             _ = subscriptions.tasks.join_next(), if !subscriptions.tasks.is_empty() => None,
         };
         let Some(frame) = frame else { continue };
-        let mut frames = vec![frame];
+
+        let mut batch = vec![frame];
         sleep(BATCH_DELAY).await;
-        frames.extend(std::iter::from_fn(|| queue.try_recv().ok()));
-        let text = to_json(&frames).to_string();
+        while let Ok(frame) = queue.try_recv() {
+            batch.push(frame);
+        }
+
+        let text = to_json(&batch).to_string();
         if socket.send(Message::Text(text.into())).await.is_err() {
             break;
         }
@@ -153,38 +168,51 @@ struct SocketSubscriptions {
     control: Control,
     frames: mpsc::Sender<Frame>,
     tasks: JoinSet<()>,
-    by_id: BTreeMap<u64, (AbortHandle, Viewport)>,
+    by_id: BTreeMap<u64, OpenSubscription>,
+}
+
+struct OpenSubscription {
+    /// Task that queues the frames of the subscription.
+    reader: AbortHandle,
+    /// Rows that the client has on its screen.
+    viewport: Viewport,
 }
 
 impl SocketSubscriptions {
     /// Executes a client message; returns an error frame on failure.
     fn on_message(&mut self, message: ClientMessage) -> Option<Frame> {
-        self.by_id.retain(|_, (reader, _)| !reader.is_finished());
+        self.by_id.retain(|_, subscription| !subscription.reader.is_finished());
+
         match message {
             ClientMessage::Unsubscribe(id) => {
-                if let Some((reader, _)) = self.by_id.remove(&id) {
-                    reader.abort();
+                if let Some(subscription) = self.by_id.remove(&id) {
+                    subscription.reader.abort();
                 }
                 None
             }
             ClientMessage::See { id, rows } => {
                 // The subscription may have ended.
-                if let Some((_, viewport)) = self.by_id.get(&id) {
-                    viewport.set_visible(rows);
+                if let Some(subscription) = self.by_id.get(&id) {
+                    subscription.viewport.set_visible(rows);
                 }
                 None
             }
             ClientMessage::Subscribe { id, topic, params } => {
-                self.subscribe(id, &topic, params).err().map(|error| Frame::Error { id, error })
+                match self.subscribe(id, &topic, params) {
+                    Ok(()) => None,
+                    Err(error) => Some(Frame::Error { id, error }),
+                }
             }
         }
     }
 
+    /// Starts a subscription, which replaces an earlier subscription with the same `id`.
     fn subscribe(&mut self, id: u64, topic: &str, params: serde_json::Value) -> ApiResult<()> {
         if self.by_id.len() >= MAX_SUBSCRIPTIONS {
             let reason = format!("more than {MAX_SUBSCRIPTIONS} subscriptions on one socket");
             return Err(ErrorCode::BadArguments { reason }.into());
         }
+
         let mut subscription = self.control.subscribe(id, topic, params)?;
         let viewport = subscription.viewport();
         let frames = self.frames.clone();
@@ -196,9 +224,11 @@ impl SocketSubscriptions {
                 }
             }
         });
-        if let Some((previous_reader, _)) = self.by_id.insert(id, (reader, viewport)) {
-            previous_reader.abort();
+
+        if let Some(previous) = self.by_id.insert(id, OpenSubscription { reader, viewport }) {
+            previous.reader.abort();
         }
+
         Ok(())
     }
 }

@@ -1,8 +1,11 @@
 //! Tools with which an assistant asks a person, or the models of the cluster.
 //!
+//! Asking a person opens a question; asking the models starts a session in which they vote. This
+//! module calls either one an *inquiry*.
+//!
 //! Many clients give up after a minute, so a call without an answer by then returns a ticket, with
-//! which the next call continues to wait. A ticket is signed, so that an assistant reads no
-//! question or session except its own. Tickets end with the process of the node.
+//! which the next call continues to wait. A ticket is signed, so that an assistant can read only
+//! its own inquiries. Tickets become invalid when the node restarts.
 
 use std::{sync::OnceLock, time::Duration};
 
@@ -41,6 +44,7 @@ struct AdviceArguments {
     details: String,
     #[serde(default)]
     options: Vec<String>,
+    /// Ticket of an earlier call; empty for a new inquiry.
     #[serde(default)]
     ticket: String,
 }
@@ -50,6 +54,7 @@ struct AdviceArguments {
 struct Inquiry {
     adviser: McpAdviser,
     cluster: ClusterId,
+    /// Number of the question or the session.
     id: u64,
 }
 
@@ -62,16 +67,15 @@ struct InquiryCancellation<'a> {
 
 /// Returns the definitions of the tools that a scope has.
 pub(super) fn tools(scope: &McpScope) -> Vec<Box<RawValue>> {
-    let text = |description: &str| json!({ "type": "string", "description": description });
     let arguments = json!({
-        "question": text("The question, in a few sentences."),
-        "details": text("All material that the answer needs, such as a patch."),
+        "question": string_schema("The question, in a few sentences."),
+        "details": string_schema("All material that the answer needs, such as a patch."),
         "options": {
             "type": "array",
             "items": { "type": "string" },
             "description": "2 to 10 possible answers; default: a free text.",
         },
-        "ticket": text("Ticket of an earlier call, to continue waiting for its answer."),
+        "ticket": string_schema("Ticket of an earlier call, to continue waiting for its answer."),
     });
     let tools = [
         (
@@ -86,8 +90,17 @@ pub(super) fn tools(scope: &McpScope) -> Vec<Box<RawValue>> {
              this conversation.",
         ),
     ];
-    let tools = tools.into_iter().filter(|(adviser, _)| scope.ask.contains(adviser));
-    tools.map(|(adviser, text)| definition(tool_name(adviser), text, &arguments, true)).collect()
+
+    tools
+        .into_iter()
+        .filter(|(adviser, _)| scope.ask.contains(adviser))
+        .map(|(adviser, description)| definition(tool_name(adviser), description, &arguments, true))
+        .collect()
+}
+
+/// Returns the JSON Schema of a string argument.
+fn string_schema(description: &str) -> Value {
+    json!({ "type": "string", "description": description })
 }
 
 /// Returns the adviser of the tool `name`; `None` unless the scope has such a tool.
@@ -114,26 +127,25 @@ fn tool_name(adviser: McpAdviser) -> &'static str {
     }
 }
 
+/// Begins or resumes an inquiry. Returns its answer, or a ticket if the answer takes too long.
 async fn run(server: &ClusterServer, adviser: McpAdviser, params: &Members) -> ApiResult<Value> {
     let control = &server.control;
     control.authorise(Role::Worker).await?;
+
     let arguments = params.get("arguments").map_or("{}", |arguments| arguments.get());
     let arguments: AdviceArguments = serde_json::from_str(arguments)
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+
     let cluster = control.node.primitives().wait_for_group().await?.cluster();
     let is_new = arguments.ticket.is_empty();
     let id = if is_new {
         begin(server, adviser, arguments).await?
     } else {
-        let number = arguments.ticket.split('-').next().and_then(|number| number.parse().ok());
-        let id = number.unwrap_or_default();
-        if ticket(server, Inquiry { adviser, cluster, id })? != arguments.ticket {
-            let reason = "the ticket is unknown: ask again without it".to_owned();
-            return Err(ErrorCode::BadArguments { reason }.into());
-        }
-        id
+        verify_ticket(server, adviser, cluster, &arguments.ticket)?
     };
     let inquiry = Inquiry { adviser, cluster, id };
+
+    // A resumed inquiry survives a cancelled call, because the assistant has its ticket already.
     let mut cancellation = InquiryCancellation { control, inquiry: is_new.then_some(inquiry) };
     let reply = match wait(control, inquiry).await? {
         Some(answer) => answer,
@@ -143,6 +155,7 @@ async fn run(server: &ClusterServer, adviser: McpAdviser, params: &Members) -> A
             "next": "Call this tool again with the ticket alone.",
         }),
     };
+
     cancellation.disarm();
     Ok(reply)
 }
@@ -153,76 +166,139 @@ async fn begin(
     adviser: McpAdviser,
     arguments: AdviceArguments,
 ) -> ApiResult<u64> {
-    let AdviceArguments { question, details, options, .. } = arguments;
-    if question.trim().is_empty() {
+    if arguments.question.trim().is_empty() {
         let reason = "`question` is missing".to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
-    let caller = &server.control.caller;
-    if adviser == McpAdviser::Models {
-        let choice =
-            (!options.is_empty()).then(|| format!("Answer one of: {}", options.join("; ")));
-        let parts = [question, choice.unwrap_or_default(), details];
-        let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();
-        let request =
-            AskModels { question: parts.join("\n\n"), all: Some(true), ..AskModels::default() };
-        return Ok(session::ask_models(caller, request).await?.session);
+
+    match adviser {
+        McpAdviser::Models => ask_models(server, arguments).await,
+        McpAdviser::Person => ask_person(server, arguments).await,
     }
-    let field = json!({ "type": "string", "title": "Answer" });
-    let schema = json!({ "properties": { "answer": field }, "required": ["answer"] }).to_string();
+}
+
+/// Starts a session in which the models answer, and returns its number.
+async fn ask_models(server: &ClusterServer, arguments: AdviceArguments) -> ApiResult<u64> {
+    let AdviceArguments { question, details, options, .. } = arguments;
+
+    let mut paragraphs = vec![question];
+    if !options.is_empty() {
+        paragraphs.push(format!("Answer one of: {}", options.join("; ")));
+    }
+    if !details.is_empty() {
+        paragraphs.push(details);
+    }
+
+    let request =
+        AskModels { question: paragraphs.join("\n\n"), all: Some(true), ..AskModels::default() };
+    Ok(session::ask_models(&server.control.caller, request).await?.session)
+}
+
+/// Opens a question to operators and admins, and returns its number.
+async fn ask_person(server: &ClusterServer, arguments: AdviceArguments) -> ApiResult<u64> {
+    let AdviceArguments { question, details, options, .. } = arguments;
+
+    let form = if options.is_empty() {
+        let field = json!({ "type": "string", "title": "Answer" });
+        let schema = json!({ "properties": { "answer": field }, "required": ["answer"] });
+        AnswerForm::Fields { schema: schema.to_string() }
+    } else {
+        AnswerForm::Choice { options }
+    };
     let plan = QuestionPlan {
         text: format!("Assistant {} asks: {question}", server.client),
-        form: if options.is_empty() {
-            AnswerForm::Fields { schema }
-        } else {
-            AnswerForm::Choice { options }
-        },
+        form,
         agent: None,
         role: Role::Operator,
         node: None,
         timeout_ms: person::ANSWER_TIMEOUT_MS,
         default: None,
-        details: Some(details).filter(|details| !details.is_empty()),
+        details: if details.is_empty() { None } else { Some(details) },
         link: None,
         session: None,
     };
-    Ok(person::open_question(&caller.primitives.consensus, plan, None).await?.1)
+
+    let consensus = &server.control.caller.primitives.consensus;
+    let (_cluster, id) = person::open_question(consensus, plan, None).await?;
+    Ok(id)
 }
 
 /// Waits for the end of an inquiry; `None` if it is still open after [`WAIT_MS`].
 async fn wait(control: &Control, inquiry: Inquiry) -> ApiResult<Option<Value>> {
-    let Inquiry { adviser, cluster, id } = inquiry;
-    let caller = &control.caller;
-    if adviser == McpAdviser::Person {
-        let end = person::wait_for_end(&caller.primitives.consensus, cluster, id);
-        let Ok(view) = timeout(Duration::from_millis(WAIT_MS), end).await else { return Ok(None) };
-        let view = view?;
-        let answer = view.answer.as_ref().map(|answer| answer.get("answer").unwrap_or(answer));
-        return Ok(Some(json!({ "state": view.state, "answer": answer })));
+    match inquiry.adviser {
+        McpAdviser::Person => wait_for_person(control, inquiry).await,
+        McpAdviser::Models => wait_for_models(control, inquiry).await,
     }
-    let request = WaitForSession { session: id, wait_ms: Some(WAIT_MS) };
-    let view = session::wait_for(caller, request).await?;
-    let answers = view.participants.iter().map(|participant| {
-        json!({ "model": participant.agent, "state": participant.state, "answer": participant.remark })
-    });
-    let is_settled = view.row.state == SessionState::Settled;
-    let reply = json!({
+}
+
+async fn wait_for_person(control: &Control, inquiry: Inquiry) -> ApiResult<Option<Value>> {
+    let consensus = &control.caller.primitives.consensus;
+    let end = person::wait_for_end(consensus, inquiry.cluster, inquiry.id);
+    let Ok(result) = timeout(Duration::from_millis(WAIT_MS), end).await else { return Ok(None) };
+    let view = result?;
+
+    // A free text is wrapped in the only field of its form, while a choice is not.
+    let answer = view.answer.as_ref().map(|answer| answer.get("answer").unwrap_or(answer));
+    Ok(Some(json!({ "state": view.state, "answer": answer })))
+}
+
+async fn wait_for_models(control: &Control, inquiry: Inquiry) -> ApiResult<Option<Value>> {
+    let request = WaitForSession { session: inquiry.id, wait_ms: Some(WAIT_MS) };
+    let view = session::wait_for(&control.caller, request).await?;
+    if view.row.state == SessionState::Running {
+        return Ok(None);
+    }
+
+    let mut answers = Vec::new();
+    for participant in &view.participants {
+        answers.push(json!({
+            "model": participant.agent,
+            "state": participant.state,
+            "answer": participant.remark,
+        }));
+    }
+
+    let majority = match &view.text {
+        Some(result) if view.row.state == SessionState::Settled => Some(&result.text),
+        _ => None,
+    };
+    Ok(Some(json!({
         "state": view.row.state,
         "summary": view.row.summary,
-        "majority": view.text.as_ref().filter(|_| is_settled).map(|result| &result.text),
-        "answers": answers.collect::<Vec<_>>(),
-    });
-    Ok((view.row.state != SessionState::Running).then_some(reply))
+        "majority": majority,
+        "answers": answers,
+    })))
+}
+
+/// Checks the signature of a ticket, and returns the number of its inquiry.
+fn verify_ticket(
+    server: &ClusterServer,
+    adviser: McpAdviser,
+    cluster: ClusterId,
+    presented: &str,
+) -> ApiResult<u64> {
+    // A malformed number needs no error of its own, because it fails the comparison below.
+    let number = presented.split('-').next().unwrap_or_default();
+    let id: u64 = number.parse().unwrap_or_default();
+
+    if ticket(server, Inquiry { adviser, cluster, id })? != presented {
+        let reason = "the ticket is unknown: ask again without it".to_owned();
+        return Err(ErrorCode::BadArguments { reason }.into());
+    }
+
+    Ok(id)
 }
 
 /// Returns the ticket of an inquiry for the assistant of `server`: its number and a signature.
 fn ticket(server: &ClusterServer, Inquiry { adviser, cluster, id }: Inquiry) -> ApiResult<String> {
     static KEY: OnceLock<[u8; 32]> = OnceLock::new();
 
+    // Only the first key is kept. It is drawn outside of `get_or_init` because drawing can fail.
     let new_key =
         entropy::bytes().map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
     let subject = json!([server.client, adviser, cluster, id]).to_string();
     let signature = blake3::keyed_hash(KEY.get_or_init(|| new_key), subject.as_bytes());
+
     // 64 bits withstand guessing, and a model copies them without a mistake.
     let signature: String = signature.to_hex().chars().take(16).collect();
     Ok(format!("{id}-{signature}"))
@@ -237,15 +313,17 @@ impl InquiryCancellation<'_> {
 impl Drop for InquiryCancellation<'_> {
     fn drop(&mut self) {
         let Some(Inquiry { adviser, cluster, id }) = self.inquiry else { return };
+
         let control = self.control.clone();
         self.control.node.parts.tasks.spawn(async move {
             if adviser == McpAdviser::Person {
                 return person::withdraw(&control.caller.primitives.consensus, cluster, id).await;
             }
+
             let reason = "the assistant has cancelled its call".to_owned();
             let request = to_json(&CancelSession { session: id, reason });
             // A worker may not cancel sessions; the session then ends by itself.
-            drop(control.call("session.cancel", request).await);
+            let _ = control.call("session.cancel", request).await;
         });
     }
 }

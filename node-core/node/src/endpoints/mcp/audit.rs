@@ -1,5 +1,7 @@
-//! Record of the calls of assistants, as events. Every member stores the events, so these contain no
-//! arguments and no results.
+//! Audit trail of the MCP calls that assistants make.
+//!
+//! Each call becomes an event that names the assistant, the tool and the outcome. Every member of
+//! the cluster stores the events, so they contain neither arguments nor results.
 
 use covey_node_logic::Command;
 use covey_types::{
@@ -19,7 +21,7 @@ pub(super) struct CallRecord<'a> {
     outcome: AssistantOutcome,
 }
 
-/// Member of a result by which a tool reports its failure.
+/// The field of a JSON result by which a tool reports its failure.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct ToolFailure {
@@ -34,13 +36,12 @@ impl<'a> CallRecord<'a> {
 
     /// Records the outcome of `result`, and returns the result.
     pub(super) fn finish(mut self, result: McpResult) -> McpResult {
-        let has_succeeded = result.as_ref().is_ok_and(|result| {
-            let failure = serde_json::from_str::<ToolFailure>(result.get());
-            !failure.is_ok_and(|failure| failure.is_error)
-        });
-        self.outcome =
-            if has_succeeded { AssistantOutcome::Succeeded } else { AssistantOutcome::Failed };
+        self.outcome = match &result {
+            Ok(json) if !reports_failure(json.get()) => AssistantOutcome::Succeeded,
+            _ => AssistantOutcome::Failed,
+        };
         drop(self);
+
         result
     }
 
@@ -49,6 +50,11 @@ impl<'a> CallRecord<'a> {
         self.outcome = AssistantOutcome::Refused;
         drop(self);
     }
+}
+
+/// Returns `true` if the JSON result of a tool has `isError` set.
+fn reports_failure(result: &str) -> bool {
+    serde_json::from_str::<ToolFailure>(result).is_ok_and(|failure| failure.is_error)
 }
 
 impl Drop for CallRecord<'_> {
@@ -60,6 +66,8 @@ impl Drop for CallRecord<'_> {
             tool: Excerpt::new(&self.tool.replace(char::is_control, " ")),
             outcome: self.outcome,
         };
+
+        // `drop` cannot wait, so a task records the event.
         let control = self.server.control.clone();
         self.server.control.node.parts.tasks.spawn(async move {
             let command = Command::NoteSettings { events: vec![event] };

@@ -1,4 +1,8 @@
-//! Tools of Covey itself, and the two tools with which a client finds and calls all others.
+//! MCP tools of Covey itself, with which an assistant inspects and controls the cluster.
+//!
+//! Each tool translates its arguments into commands of the control interface. This module also has
+//! the two tools of *search mode*: instead of the full list of tools, such a client gets
+//! `search_tools` and `call_tool`, with which it finds and calls all others.
 
 use covey_types::{
     NodeId,
@@ -13,7 +17,7 @@ use crate::{
     serve::mcp::{McpAccess, McpError, McpResult, McpTool, find_tools},
 };
 
-/// Builtin tool of Covey. Its name contains one `_`, while tools of agents contain two.
+/// Built-in tool of Covey. Its name has no `__`, which marks the tools of agents.
 struct OwnTool {
     name: &'static str,
     description: &'static str,
@@ -35,91 +39,100 @@ const START_TIMEOUT_MS: u64 = 60_000;
 
 /// Returns the tools of Covey that a client may use.
 fn own_tools(access: McpAccess) -> impl Iterator<Item = OwnTool> {
-    let tool =
-        |name, description, arguments, access| OwnTool { name, description, arguments, access };
     let text = json!({ "type": "string" });
     let number = json!({ "type": "integer", "minimum": 0 });
     let words = json!({ "type": "array", "items": text });
+
     let tools = [
-        tool(
-            "covey_list_agents",
-            "List the agents of the cluster: programs, services and MCP servers, with their state, \
-             computer and capabilities.",
-            json!({}),
-            McpAccess::Read,
-        ),
-        tool(
-            "covey_read_logs",
-            "Read the newest lines of an agent's log, or the newest that contain a text.",
-            json!({ "name": text, "lines": number, "search": text }),
-            McpAccess::Read,
-        ),
-        tool(
-            "covey_read_events",
-            "Read the newest events of the cluster, such as starts, moves and failures of agents.",
-            json!({ "name": text, "text": text, "limit": number }),
-            McpAccess::Read,
-        ),
-        tool(
-            "covey_read_job",
-            "Read the state and the output of a job.",
-            json!({ "job": number }),
-            McpAccess::Read,
-        ),
-        tool(
-            "covey_run_job",
-            "Run a command once, on the least busy computer or a stated one, and return its output. \
-             covey_read_job reads the output of a job that takes longer.",
-            json!({ "command": words, "computer": text }),
-            McpAccess::Change,
-        ),
-        tool(
-            "covey_call_agent",
-            "Send an agent a message, and return its answer.",
-            json!({ "name": text, "method": text, "params": {} }),
-            McpAccess::Change,
-        ),
-        tool(
-            "covey_start_agent",
-            "Keep a program running as an agent, with an HTTP port if stated; without a command, start \
-             a stopped agent again.",
-            json!({ "name": text, "command": words, "port": number }),
-            McpAccess::Change,
-        ),
-        tool("covey_stop_agent", "Stop an agent.", json!({ "name": text }), McpAccess::Change),
-        tool(
-            "covey_move_agent",
-            "Move an agent to another computer.",
-            json!({ "name": text, "computer": text }),
-            McpAccess::Change,
-        ),
+        OwnTool {
+            name: "covey_list_agents",
+            description: "List the agents of the cluster: programs, services and MCP servers, \
+                          with their state, computer and capabilities.",
+            arguments: json!({}),
+            access: McpAccess::Read,
+        },
+        OwnTool {
+            name: "covey_read_logs",
+            description: "Read the newest lines of an agent's log, or the newest that contain \
+                          a text.",
+            arguments: json!({ "name": text, "lines": number, "search": text }),
+            access: McpAccess::Read,
+        },
+        OwnTool {
+            name: "covey_read_events",
+            description: "Read the newest events of the cluster, such as starts, moves and \
+                          failures of agents.",
+            arguments: json!({ "name": text, "text": text, "limit": number }),
+            access: McpAccess::Read,
+        },
+        OwnTool {
+            name: "covey_read_job",
+            description: "Read the state and the output of a job.",
+            arguments: json!({ "job": number }),
+            access: McpAccess::Read,
+        },
+        OwnTool {
+            name: "covey_run_job",
+            description: "Run a command once, on the least busy computer or a stated one, and \
+                          return its output. covey_read_job reads the output of a job that takes \
+                          longer.",
+            arguments: json!({ "command": words, "computer": text }),
+            access: McpAccess::Change,
+        },
+        OwnTool {
+            name: "covey_call_agent",
+            description: "Send an agent a message, and return its answer.",
+            arguments: json!({ "name": text, "method": text, "params": {} }),
+            access: McpAccess::Change,
+        },
+        OwnTool {
+            name: "covey_start_agent",
+            description: "Keep a program running as an agent, with an HTTP port if stated; \
+                          without a command, start a stopped agent again.",
+            arguments: json!({ "name": text, "command": words, "port": number }),
+            access: McpAccess::Change,
+        },
+        OwnTool {
+            name: "covey_stop_agent",
+            description: "Stop an agent.",
+            arguments: json!({ "name": text }),
+            access: McpAccess::Change,
+        },
+        OwnTool {
+            name: "covey_move_agent",
+            description: "Move an agent to another computer.",
+            arguments: json!({ "name": text, "computer": text }),
+            access: McpAccess::Change,
+        },
     ];
+
     tools.into_iter().filter(move |tool| tool.access <= access)
 }
 
 /// Returns the definitions of Covey's tools for `tools/list`.
 pub(super) fn tools(access: McpAccess) -> Vec<Box<RawValue>> {
-    let define = |tool: OwnTool| {
-        let is_read_only = tool.access == McpAccess::Read;
-        definition(tool.name, tool.description, &tool.arguments, is_read_only)
-    };
-    own_tools(access).map(define).collect()
+    own_tools(access)
+        .map(|tool| {
+            let is_read_only = tool.access == McpAccess::Read;
+            definition(tool.name, tool.description, &tool.arguments, is_read_only)
+        })
+        .collect()
 }
 
 /// Returns the definitions of the two tools that a client gets in search mode.
 pub(super) fn search_tools() -> Vec<Box<RawValue>> {
-    let find = "Find tools by words of their names and descriptions. Returns their names, descriptions \
-                and arguments.";
-    let call = "Call a tool that search_tools has found.";
-    let name = json!({ "type": "string" });
+    let text = json!({ "type": "string" });
+
+    let search_description = "Find tools by words of their names and descriptions. Returns their \
+                              names, descriptions and arguments.";
+    let search_arguments = json!({ "query": text });
+
+    let call_description = "Call a tool that search_tools has found.";
+    let call_arguments = json!({ "name": text, "arguments": { "type": "object" } });
+
     vec![
-        definition(SEARCH_TOOL, find, &json!({ "query": name }), true),
-        definition(
-            CALL_TOOL,
-            call,
-            &json!({ "name": name, "arguments": { "type": "object" } }),
-            false,
-        ),
+        definition(SEARCH_TOOL, search_description, &search_arguments, true),
+        definition(CALL_TOOL, call_description, &call_arguments, false),
     ]
 }
 
@@ -144,17 +157,20 @@ pub(super) fn unwrap_tool_call(mut params: Members) -> Result<Members, McpError>
     if string_param(&params, "name")? != CALL_TOOL {
         return Ok(params);
     }
+
     let arguments = params.remove("arguments").unwrap_or_else(|| encode(&Members::new()));
     let inner_params: Members = serde_json::from_str(arguments.get())
         .map_err(|error| McpError::invalid(format!("`arguments`: {error}")))?;
+
+    // The inner `name` replaces `call_tool`, while other parameters such as `_meta` stay.
     params.extend(inner_params);
     Ok(params)
 }
 
 /// Returns `true` if the scope of `server` has a tool of Covey with this name.
 pub(super) fn has_tool(server: &ClusterServer, name: &str) -> bool {
-    server.scope.search && name == SEARCH_TOOL
-        || own_tools(server.scope.covey).any(|tool| tool.name == name)
+    let is_search_tool = server.scope.search && name == SEARCH_TOOL;
+    is_search_tool || own_tools(server.scope.covey).any(|tool| tool.name == name)
 }
 
 /// Calls a tool for which [`has_tool`] holds.
@@ -162,10 +178,13 @@ pub(super) async fn call(server: &ClusterServer, name: &str, params: &Members) -
     let arguments = params.get("arguments").map_or("null", |arguments| arguments.get());
     let arguments: Value = serde_json::from_str(arguments)
         .map_err(|error| McpError::invalid(format!("`arguments`: {error}")))?;
+
     if name == SEARCH_TOOL {
         let query = arguments.get("query").and_then(Value::as_str).unwrap_or_default();
         return Ok(text_result(&search(server, query), false));
     }
+
+    // MCP reports the failure of a tool inside its result, where the model can read it.
     Ok(match run(&server.control, name, arguments).await {
         Ok(reply) => text_result(&reply.to_string(), false),
         Err(error) => text_result(&error.to_string(), true),
@@ -174,13 +193,18 @@ pub(super) async fn call(server: &ClusterServer, name: &str, params: &Members) -
 
 /// Returns the tools that match a query, as a JSON list.
 fn search(server: &ClusterServer, query: &str) -> String {
-    let tools = server.tools().into_iter();
-    let tools = tools.filter_map(|tool| {
-        let parsed_tool = serde_json::from_str::<McpTool>(tool.get()).ok()?;
-        Some((tool, parsed_tool))
-    });
-    let matches = find_tools(tools.collect(), query).into_iter().take(MAX_SEARCH_RESULTS);
-    let matches: Vec<Box<RawValue>> = matches.map(|(tool, _)| tool).collect();
+    let mut tools = Vec::new();
+    for json in server.tools() {
+        if let Ok(tool) = serde_json::from_str::<McpTool>(json.get()) {
+            tools.push((json, tool));
+        }
+    }
+
+    let matches: Vec<Box<RawValue>> = find_tools(tools, query)
+        .into_iter()
+        .take(MAX_SEARCH_RESULTS)
+        .map(|(json, _)| json)
+        .collect();
     encode(&matches).get().to_owned()
 }
 
@@ -190,70 +214,90 @@ pub(super) fn text_result(text: &str, is_error: bool) -> Box<RawValue> {
     object([("content", encode(&[part])), ("isError", encode(&is_error))])
 }
 
+/// Executes one of the tools that `own_tools` lists.
 async fn run(control: &Control, tool: &str, arguments: Value) -> ApiResult<Value> {
-    let argument = |name: &str| arguments.get(name).cloned().unwrap_or_default();
-    let name = argument("name");
-    let computer = argument("computer");
+    let name = argument(&arguments, "name");
+
     match tool {
         "covey_list_agents" => describe_agents(control).await,
         "covey_read_logs" => screening::read_logs(control, arguments).await,
         "covey_read_events" => screening::read_events(control, arguments).await,
-        "covey_read_job" => describe_job(control, argument("job")).await,
-        "covey_run_job" => {
-            let node = resolve_computer(control, &computer).await?;
-            let jobs = json!([{ "command": argument("command"), "node": node }]);
-            let submission = control.call("job.run", json!({ "jobs": jobs })).await?;
-            let number = submission.pointer("/tasks/0").cloned().unwrap_or_default();
-            let wait = json!({ "tasks": [number], "wait_ms": JOB_WAIT_MS });
-            let result = match control.call("task.wait", wait).await {
-                Ok(_) => describe_job(control, number.clone()).await,
-                Err(error) => Err(error),
-            };
-            Ok(accepted_job(&number, result))
-        }
+        "covey_read_job" => describe_job(control, argument(&arguments, "job")).await,
+        "covey_run_job" => run_job(control, &arguments).await,
         "covey_call_agent" => control.call("agent.call", arguments).await,
-        "covey_start_agent" if argument("command").is_null() => {
-            control.call("agent.resume", json!({ "name": name })).await
-        }
-        "covey_start_agent" => {
-            let runtime = json!({ "kind": "program", "command": argument("command") });
-            let port = argument("port");
-            let ports: Vec<Value> = if port.is_null() {
-                Vec::new()
-            } else {
-                vec![json!({ "number": port.as_u64().filter(|port| *port > 0) })]
-            };
-            let limits =
-                json!({ "memory_mib": AgentLimits::MAX_MEMORY_MIB, "start_ms": START_TIMEOUT_MS });
-            let spec =
-                json!({ "name": name, "runtime": runtime, "ports": ports, "limits": limits });
-            control.call("agent.start", json!({ "spec": spec })).await
-        }
+        "covey_start_agent" => start_agent(control, &arguments).await,
         "covey_stop_agent" => control.call("agent.stop", json!({ "name": name })).await,
+        // Only `covey_move_agent` remains, because the caller has checked the name of the tool.
         _ => {
-            let to = resolve_computer(control, &computer).await?;
+            let to = resolve_computer(control, &argument(&arguments, "computer")).await?;
             control.call("agent.move", json!({ "name": name, "to": to })).await
         }
     }
 }
 
+/// Returns the argument `name`; `null` if it is missing.
+fn argument(arguments: &Value, name: &str) -> Value {
+    arguments.get(name).cloned().unwrap_or_default()
+}
+
+/// Submits a job, and describes it after its end or after `JOB_WAIT_MS`.
+async fn run_job(control: &Control, arguments: &Value) -> ApiResult<Value> {
+    let node = resolve_computer(control, &argument(arguments, "computer")).await?;
+    let jobs = json!([{ "command": argument(arguments, "command"), "node": node }]);
+    let submission = control.call("job.run", json!({ "jobs": jobs })).await?;
+    let number = submission.pointer("/tasks/0").cloned().unwrap_or_default();
+
+    let wait = json!({ "tasks": [number], "wait_ms": JOB_WAIT_MS });
+    let result = match control.call("task.wait", wait).await {
+        Ok(_) => describe_job(control, number.clone()).await,
+        Err(error) => Err(error),
+    };
+
+    Ok(accepted_job(&number, result))
+}
+
+/// Starts a program as an agent. Without a command, resumes the stopped agent of that name.
+async fn start_agent(control: &Control, arguments: &Value) -> ApiResult<Value> {
+    let name = argument(arguments, "name");
+    let command = argument(arguments, "command");
+    if command.is_null() {
+        return control.call("agent.resume", json!({ "name": name })).await;
+    }
+
+    let mut ports = Vec::new();
+    let port = argument(arguments, "port");
+    if !port.is_null() {
+        let number = port.as_u64().filter(|number| *number > 0);
+        ports.push(json!({ "number": number }));
+    }
+
+    let spec = json!({
+        "name": name,
+        "runtime": { "kind": "program", "command": command },
+        "ports": ports,
+        "limits": { "memory_mib": AgentLimits::MAX_MEMORY_MIB, "start_ms": START_TIMEOUT_MS },
+    });
+    control.call("agent.start", json!({ "spec": spec })).await
+}
+
 /// Describes all agents, without their commands and variables, which may contain secrets.
 async fn describe_agents(control: &Control) -> ApiResult<Value> {
     let views = control.view_now().await?;
-    let computer = |id: Option<NodeId>| {
-        views.nodes.iter().find(|node| Some(node.id) == id).map(|node| node.name.as_str())
-    };
-    let agents = views.agents.iter().map(|agent| {
-        json!({
+
+    let mut agents = Vec::new();
+    for agent in views.agents.iter() {
+        let computer = views.nodes.iter().find(|node| Some(node.id) == agent.node);
+        agents.push(json!({
             "name": agent.id,
             "state": agent.phase,
-            "computer": computer(agent.node),
+            "computer": computer.map(|node| node.name.as_str()),
             "ports": agent.ports,
             "capabilities": agent.capabilities,
             "waiting": agent.waiting,
-        })
-    });
-    Ok(agents.collect())
+        }));
+    }
+
+    Ok(Value::Array(agents))
 }
 
 /// Returns the reply about an accepted job. An error is embedded next to the job number. A bare
@@ -262,16 +306,18 @@ fn accepted_job(number: &Value, result: ApiResult<Value>) -> Value {
     result.unwrap_or_else(|error| json!({ "job": number, "error": error.to_string() }))
 }
 
+/// Describes the state of a job, with its output so far.
 async fn describe_job(control: &Control, job: Value) -> ApiResult<Value> {
     let view = control.call("job.get", json!({ "job": job })).await?;
-    let field = |pointer: &str| view.pointer(pointer).cloned().unwrap_or_default();
+
     // Ignore an error, because a queued job has no output yet.
     let output = control.call("job.output", json!({ "job": job })).await.ok();
+
     Ok(json!({
         "job": job,
-        "state": field("/state"),
-        "exit": field("/result/exit"),
-        "reason": field("/reason"),
+        "state": view.pointer("/state"),
+        "exit": view.pointer("/result/exit"),
+        "reason": view.pointer("/reason"),
         "output": output.as_ref().and_then(|output| output.get("text")),
     }))
 }
@@ -281,9 +327,12 @@ async fn resolve_computer(control: &Control, name: &Value) -> ApiResult<Option<N
     if name.is_null() {
         return Ok(None);
     }
+
     let views = control.view_now().await?;
-    let member = views.nodes.iter().find(|node| name.as_str() == Some(node.name.as_str()));
-    Ok(Some(member.ok_or_else(|| ErrorCode::bad_value("computer", name.to_string()))?.id))
+    match views.nodes.iter().find(|node| name.as_str() == Some(node.name.as_str())) {
+        Some(node) => Ok(Some(node.id)),
+        None => Err(ErrorCode::bad_value("computer", name.to_string()).into()),
+    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
-//! Protocol revision of a request. A client states it in an HTTP header, in the `_meta` of the
-//! request, or earlier in `initialize`.
+//! Determines the MCP revision of a request.
+//!
+//! Older revisions begin a session with `initialize`. The newest revision is stateless, so each of
+//! its requests states the revision and the capabilities of the client in `_meta`. Over HTTP, a
+//! header states the revision as well, and must agree with `_meta`.
 
 use std::iter;
 
@@ -17,7 +20,9 @@ const UNKNOWN_REVISION: i64 = -32_022;
 
 /// Returns the revision that a request states in its metadata.
 pub(crate) fn stated_revision(params: &Members) -> Option<String> {
-    serde_json::from_str(meta(params).ok()?.get(REVISION)?.get()).ok()
+    let meta = meta(params).ok()?;
+    let revision = meta.get(REVISION)?;
+    serde_json::from_str(revision.get()).ok()
 }
 
 /// Returns the lifecycle, with sessions or stateless, of a request's revision.
@@ -31,6 +36,7 @@ pub(crate) fn stated_revision(params: &Members) -> Option<String> {
 pub(crate) fn lifecycle(header: Option<&str>, params: &Members) -> Result<McpLifecycle, McpError> {
     let meta = meta(params).map_err(|error| McpError::invalid(format!("`_meta`: {error}")))?;
     let meta_revision = stated_revision(params);
+
     match (header, meta_revision.as_deref()) {
         // Clients of revisions before 2025-06-18 send no header.
         (None, None) => Ok(McpLifecycle::Session),
@@ -44,6 +50,7 @@ pub(crate) fn lifecycle(header: Option<&str>, params: &Members) -> Result<McpLif
                 format!("the header states the revision {header}, `_meta` {meta_revision}");
             Err(McpError { code: headers::MISMATCH, message, data: None })
         }
+        // From here on, a revision in `_meta` equals the revision in the header.
         (_, Some(STATELESS_REVISION)) if meta.contains_key(CAPABILITIES) => {
             Ok(McpLifecycle::Stateless)
         }

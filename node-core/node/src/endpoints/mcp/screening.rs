@@ -13,15 +13,18 @@ use crate::control::{AgentLogs, ApiResult, Control, ErrorCode, EventPage, comman
 pub(super) async fn read_logs(control: &Control, arguments: Value) -> ApiResult<Value> {
     let AgentLogs { name, .. } = read(arguments.clone())?;
     let views = control.view_now().await?;
-    // The log of a removed agent remains, but its ports are unknown.
+
+    // The log of a removed agent remains, but nothing tells whether it was open to the LAN.
     if !views.agents.iter().any(|agent| has_name(agent, &name)) {
         return Err(ErrorCode::UnknownAgent { name }.into());
     }
+
     if is_open_to_lan(&views.agents, &name) {
         let reason =
             format!("{name} is open to the local network, so assistants cannot read its log");
         return Err(ErrorCode::BadArguments { reason }.into());
     }
+
     control.call("agent.logs", arguments).await
 }
 
@@ -29,25 +32,28 @@ pub(super) async fn read_logs(control: &Control, arguments: Value) -> ApiResult<
 pub(super) async fn read_events(control: &Control, arguments: Value) -> ApiResult<Value> {
     let mut page: EventPage = read(control.call("event.query", arguments).await?)?;
     let views = control.view_now().await?;
+
     page.events
         .retain(|event| !may_quote_stranger(event.record.payload.base_kind(), &views.agents));
     Ok(to_json(&page))
 }
 
+/// Returns `true` if an event may contain text that a device outside of the cluster has chosen.
 fn may_quote_stranger(kind: &EventKind, agents: &[AgentView]) -> bool {
     if let EventKind::Reported(report) = kind {
         return report.source.as_ref().is_some_and(|source| is_open_to_lan(agents, source));
     }
-    // An extended base kind is a kind of a later version, whose content is unknown.
+
+    // `Extended` stands for a kind from a later version of Covey, whose content is unknown.
     matches!(kind, EventKind::JoinRequested { .. } | EventKind::Extended(_))
 }
 
 /// Returns `true` if devices reach the agent. A host name counts, because a proxy may serve it.
 fn is_open_to_lan(agents: &[AgentView], name: &Name) -> bool {
-    let is_open = |ports: &[Port]| {
-        Port::is_any_on_lan(ports) || ports.iter().any(|port| !port.hosts.is_empty())
-    };
-    agents.iter().any(|agent| has_name(agent, name) && is_open(&agent.ports))
+    agents.iter().filter(|agent| has_name(agent, name)).any(|agent| {
+        let has_host_name = agent.ports.iter().any(|port| !port.hosts.is_empty());
+        Port::is_any_on_lan(&agent.ports) || has_host_name
+    })
 }
 
 /// Returns `true` for the agent `name`, and for its replicas.

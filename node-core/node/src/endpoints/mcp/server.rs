@@ -1,4 +1,8 @@
-//! Requests of one client to the cluster as an MCP server.
+//! Handles the MCP requests of one client, whatever the transport.
+//!
+//! The lists of tools, prompts and resources are merged from the cached lists of all agents that
+//! are MCP servers, and filtered by the *scope*, which states what this client may use. A call is
+//! checked against the scope, recorded as an event, and forwarded to the agent that has the tool.
 
 use std::{
     cmp::Reverse,
@@ -37,14 +41,46 @@ const INSTRUCTIONS: &str = "Tools of the computers in a Covey cluster. A tool AG
 const NO_RESOURCE: i64 = -32_002;
 /// Key in `_meta` whose value is the id of the request that opened a subscription.
 const SUBSCRIPTION: &str = "io.modelcontextprotocol/subscriptionId";
-/// Each list, with the method of its change notification and its key in the filter of a
-/// subscription.
-const CHANGES: [(McpList, &str, &str); 4] = [
-    (McpList::Tools, "notifications/tools/list_changed", "toolsListChanged"),
-    (McpList::Prompts, "notifications/prompts/list_changed", "promptsListChanged"),
-    (McpList::Resources, "notifications/resources/list_changed", "resourcesListChanged"),
-    (McpList::ResourceTemplates, "notifications/resources/list_changed", "resourcesListChanged"),
+/// The change notification of each list.
+const CHANGES: [ListChange; 4] = [
+    ListChange {
+        list: McpList::Tools,
+        method: "notifications/tools/list_changed",
+        filter_key: "toolsListChanged",
+    },
+    ListChange {
+        list: McpList::Prompts,
+        method: "notifications/prompts/list_changed",
+        filter_key: "promptsListChanged",
+    },
+    ListChange {
+        list: McpList::Resources,
+        method: "notifications/resources/list_changed",
+        filter_key: "resourcesListChanged",
+    },
+    ListChange {
+        list: McpList::ResourceTemplates,
+        method: "notifications/resources/list_changed",
+        filter_key: "resourcesListChanged",
+    },
 ];
+
+/// Notification that tells a client that a list has changed.
+struct ListChange {
+    list: McpList,
+    method: &'static str,
+    /// Key by which the filter of a subscription asks for this notification.
+    filter_key: &'static str,
+}
+
+/// How well the lists of an agent match the URI of a resource; a greater value is a better match.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ResourceMatch {
+    /// Whether the agent lists exactly this URI.
+    is_listed: bool,
+    /// Length of the longest fixed beginning of a template with which the URI begins too.
+    template_prefix_len: Option<usize>,
+}
 
 impl ClusterServer {
     pub(crate) fn new(control: Control, client: Name, scope: McpScope) -> Self {
@@ -69,6 +105,7 @@ impl ClusterServer {
             Some(list) => object([(list.member(), encode(&self.entries(list)))]),
             None => self.handle_method(lifecycle, id, method, params, sender).await?,
         };
+
         let is_cacheable = list.is_some() || matches!(method, "resources/read" | "server/discover");
         Ok(match lifecycle {
             McpLifecycle::Session => result,
@@ -105,8 +142,9 @@ impl ClusterServer {
             }
             ("tools/call", _) => self.call_tool(params, sender).await,
             ("prompts/get", _) => {
-                let target = self.resolve(McpList::Prompts, params);
-                let (agent, params) = target.inspect_err(|_| self.record_refusal(method))?;
+                let (agent, params) = self
+                    .resolve(McpList::Prompts, params)
+                    .inspect_err(|_| self.record_refusal(method))?;
                 let record = CallRecord::begin(self, Some(&agent), method);
                 record.finish(self.servers().request(&agent, method, &params, sender).await)
             }
@@ -123,6 +161,7 @@ impl ClusterServer {
             "tools": changes, "prompts": changes, "resources": changes, "completions": {},
         });
         let instructions = encode(&instructions(&self.scope, self.servers().instructions()));
+
         object([
             first,
             second,
@@ -141,44 +180,60 @@ impl ClusterServer {
         filter_keys: &[&str],
         sender: &mpsc::Sender<String>,
     ) {
-        let changes =
-            CHANGES.into_iter().filter(|(.., name)| id.is_none() || filter_keys.contains(name));
-        let changes: Vec<_> = changes.collect();
-        // Compare hashes, because a copy of the lists could take megabytes for each client.
-        let digests = || -> Vec<blake3::Hash> {
-            let lists = changes.iter().map(|(list, ..)| encode(&self.entries(*list)));
-            lists.map(|list| blake3::hash(list.get().as_bytes())).collect()
-        };
         let mut lists = self.servers().lists();
-        let mut old_digests = digests();
+
+        // Remember hashes, because a copy of the lists could take megabytes for each client.
+        let mut watched = Vec::new();
+        for change in CHANGES {
+            if id.is_none() || filter_keys.contains(&change.filter_key) {
+                let digest = self.digest(change.list);
+                watched.push((change, digest));
+            }
+        }
+
         while lists.changed().await.is_ok() {
-            let new_digests = digests();
-            let changed_lists = changes.iter().zip(old_digests.iter().zip(&new_digests));
-            let changed_lists =
-                changed_lists.filter(|(_, (old_digests, new_digests))| old_digests != new_digests);
-            let methods: BTreeSet<&str> =
-                changed_lists.map(|((_, method, _), _)| *method).collect();
+            // Resources and their templates share a method, which the set keeps only once.
+            let mut methods = BTreeSet::new();
+            for (change, last_digest) in &mut watched {
+                let digest = self.digest(change.list);
+                if digest != *last_digest {
+                    *last_digest = digest;
+                    methods.insert(change.method);
+                }
+            }
+
             for method in methods {
                 if sender.send(notification(method, id, None)).await.is_err() {
                     return;
                 }
             }
-            old_digests = new_digests;
         }
+    }
+
+    /// Returns the hash of a list as the client sees it.
+    fn digest(&self, list: McpList) -> blake3::Hash {
+        let json = encode(&self.entries(list));
+        blake3::hash(json.get().as_bytes())
     }
 
     /// Acknowledges the subscription `id`, and then sends its notifications.
     async fn listen(&self, id: &RawValue, params: &Members, sender: &mpsc::Sender<String>) {
-        let filter = params.get("notifications").map(|filter| serde_json::from_str(filter.get()));
-        let filter: Members = filter.and_then(Result::ok).unwrap_or_default();
-        let is_wanted = |name: &&str| filter.get(*name).is_some_and(|value| value.get() == "true");
-        let filter_keys: Vec<&str> =
-            CHANGES.iter().map(|(.., name)| *name).filter(is_wanted).collect();
+        let filter = object_param(params, "notifications").unwrap_or_default();
+        let filter_keys: Vec<&str> = CHANGES
+            .iter()
+            .map(|change| change.filter_key)
+            .filter(|key| filter.get(*key).is_some_and(|value| value.get() == "true"))
+            .collect();
+
         let accepted_filter: BTreeMap<&str, bool> =
-            filter_keys.iter().map(|name| (*name, true)).collect();
-        let accepted_filter = ("notifications", encode(&accepted_filter));
-        let method = "notifications/subscriptions/acknowledged";
-        if sender.send(notification(method, Some(id), Some(accepted_filter))).await.is_ok() {
+            filter_keys.iter().map(|key| (*key, true)).collect();
+        let acknowledgement = notification(
+            "notifications/subscriptions/acknowledged",
+            Some(id),
+            Some(("notifications", encode(&accepted_filter))),
+        );
+
+        if sender.send(acknowledgement).await.is_ok() {
             self.notify_changes(Some(id), &filter_keys, sender).await;
         }
     }
@@ -207,14 +262,18 @@ impl ClusterServer {
     fn server_entries(&self, list: McpList) -> Vec<Box<RawValue>> {
         let is_prefixed =
             self.scope.only_agent().is_none() && matches!(list, McpList::Tools | McpList::Prompts);
+
         let mut entries = Vec::new();
         for (agent, lists) in &*self.servers().lists().borrow() {
-            for entry in lists.get(&list).into_iter().flatten() {
-                let Ok(mut entry) = serde_json::from_str::<Members>(entry) else { continue };
+            let Some(listed) = lists.get(&list) else { continue };
+
+            for json in listed {
+                let Ok(mut entry) = serde_json::from_str::<Members>(json) else { continue };
                 let name = string_param(&entry, "name").unwrap_or_default();
                 if !self.is_in_scope(list, agent, &name) {
                     continue;
                 }
+
                 if is_prefixed {
                     let name = if list == McpList::Tools {
                         prefixed_name(agent, &name)
@@ -226,6 +285,7 @@ impl ClusterServer {
                 entries.push(encode(&entry));
             }
         }
+
         entries
     }
 
@@ -238,20 +298,24 @@ impl ClusterServer {
         }
     }
 
+    /// Calls a tool of Covey or of an agent, and records the call.
     async fn call_tool(&self, params: Members, sender: &mpsc::Sender<String>) -> McpResult {
         let params =
             if self.scope.search { builtin_tools::unwrap_tool_call(params)? } else { params };
         let name = string_param(&params, "name")?;
+
         if builtin_tools::has_tool(self, &name) {
             let record = CallRecord::begin(self, None, &name);
             return record.finish(builtin_tools::call(self, &name, &params).await);
         }
+
         if let Some(adviser) = advice::adviser_of(&self.scope, &name) {
             let record = CallRecord::begin(self, None, &name);
             return record.finish(Ok(Box::pin(advice::call(self, adviser, &params)).await));
         }
-        let target = self.resolve(McpList::Tools, params);
-        let (agent, params) = target.inspect_err(|_| self.record_refusal(&name))?;
+
+        let (agent, params) =
+            self.resolve(McpList::Tools, params).inspect_err(|_| self.record_refusal(&name))?;
         let tool = string_param(&params, "name")?;
         let record = CallRecord::begin(self, Some(&agent), &tool);
         record.finish(self.servers().request(&agent, "tools/call", &params, sender).await)
@@ -267,99 +331,100 @@ impl ClusterServer {
         let name = string_param(&params, "name")?;
         let lists = self.servers().lists();
         let lists = lists.borrow();
-        let strip_agent_prefix =
-            |agent: &Name| Some((agent.clone(), name.strip_prefix(&prefix(agent))?.to_owned()));
+
         let target = match self.scope.only_agent() {
             Some(agent) => Some((agent.clone(), name.clone())),
-            None => {
-                lists.keys().find_map(strip_agent_prefix).or_else(|| find_shortened(&lists, &name))
-            }
+            None => find_prefixed(&lists, &name).or_else(|| find_shortened(&lists, &name)),
         };
-        let (agent, own_name) = target
-            .filter(|(agent, own_name)| self.is_in_scope(list, agent, own_name))
-            .ok_or_else(|| McpError::invalid(format!("this connection does not offer {name}")))?;
+        let (agent, own_name) = match target {
+            Some((agent, own_name)) if self.is_in_scope(list, &agent, &own_name) => {
+                (agent, own_name)
+            }
+            _ => return Err(McpError::invalid(format!("this connection does not offer {name}"))),
+        };
+
         // Some JSON parsers ignore case, and could take `Name` for the name that was checked.
         params.retain(|key, _| !key.eq_ignore_ascii_case("name"));
         params.insert("name".to_owned(), encode(&own_name));
         Ok((agent, params))
     }
 
-    /// Returns the JSON Schema of the arguments of a server's tool, by the name that the client uses.
+    /// Returns the JSON Schema of the arguments of a server's tool, by the name that the client
+    /// uses.
     pub(crate) fn schema(&self, tool: &str) -> Option<Box<RawValue>> {
         let params = Members::from([("name".to_owned(), encode(tool))]);
         let (agent, params) = self.resolve(McpList::Tools, params).ok()?;
         let name = string_param(&params, "name").ok()?;
+
         let lists = self.servers().lists();
         let lists = lists.borrow();
-        let tools = lists.get(&agent)?.get(&McpList::Tools)?.iter();
-        let mut tools = tools.filter_map(|tool| serde_json::from_str::<McpTool>(tool).ok());
-        tools.find(|tool| tool.name == name).map(|tool| tool.input_schema)
+        let tools = lists.get(&agent)?.get(&McpList::Tools)?;
+        parse_tools(tools).find(|tool| tool.name == name).map(|tool| tool.input_schema)
     }
 
     /// Reads a resource. Resource URIs have no agent prefix, so the servers are asked in turn,
     /// beginning with those that list the URI or have a matching template.
     async fn read_resource(&self, params: &Members, sender: &mpsc::Sender<String>) -> McpResult {
         let uri = string_param(params, "uri")?;
-        let mut last_error = McpError::invalid(format!("there is no resource {uri}"));
         let method = "resources/read";
         let owners = self.owners(&uri);
         if owners.is_empty() {
             self.record_refusal(method);
         }
+
+        let mut last_error = McpError::invalid(format!("there is no resource {uri}"));
         for agent in &owners {
             let record = CallRecord::begin(self, Some(agent), method);
-            match record.finish(self.servers().request(agent, method, params, sender).await) {
+            let result = self.servers().request(agent, method, params, sender).await;
+            match record.finish(result) {
+                // This server lacks the resource, but the next server may have it.
                 Err(error) if matches!(error.code, McpError::INVALID_PARAMS | NO_RESOURCE) => {
                     last_error = error;
                 }
                 result => return result,
             }
         }
+
         Err(last_error)
     }
 
     /// Returns the agents in the scope that may have a resource, the most probable first.
     fn owners(&self, uri: &str) -> Vec<Name> {
-        if let Some(agent) = self.scope.only_agent().filter(|agent| self.scope.has_server(agent)) {
+        if let Some(agent) = self.scope.only_agent()
+            && self.scope.has_server(agent)
+        {
             return vec![agent.clone()];
         }
-        let lists = self.servers().lists();
+
         let mut owners = Vec::new();
-        for (agent, lists) in &*lists.borrow() {
-            let field_values = |list: McpList, name: &str| {
-                let entries = lists.get(&list).into_iter().flatten();
-                let entries =
-                    entries.filter_map(|entry| serde_json::from_str::<Members>(entry).ok());
-                entries.filter_map(|entry| string_param(&entry, name).ok()).collect::<Vec<_>>()
-            };
-            let is_listed =
-                field_values(McpList::Resources, "uri").iter().any(|listed_uri| listed_uri == uri);
-            let templates = field_values(McpList::ResourceTemplates, "uriTemplate");
-            let template_prefixes =
-                templates.iter().filter_map(|template| template.split('{').next());
-            let longest_match =
-                template_prefixes.filter(|part| uri.starts_with(*part)).map(str::len).max();
+        for (agent, lists) in &*self.servers().lists().borrow() {
             if lists.contains_key(&McpList::Resources) && self.scope.has_server(agent) {
-                owners.push((Reverse((is_listed, longest_match)), agent.clone()));
+                owners.push((Reverse(match_resource(lists, uri)), agent.clone()));
             }
         }
+
         owners.sort();
         owners.into_iter().map(|(_, agent)| agent).collect()
     }
 
     /// Completes an argument of a prompt, or of the template of a resource.
     async fn complete(&self, mut params: Members, sender: &mpsc::Sender<String>) -> McpResult {
-        let reference = params.get("ref").map(|reference| serde_json::from_str(reference.get()));
-        let reference: Option<Members> = reference.and_then(Result::ok);
-        let reference = reference.ok_or_else(|| McpError::invalid("`ref` is missing"))?;
+        let reference =
+            object_param(&params, "ref").ok_or_else(|| McpError::invalid("`ref` is missing"))?;
+
+        // A prompt is referred to by its name, and a resource by its URI.
         let agent = if reference.contains_key("name") {
             let (agent, reference) = self.resolve(McpList::Prompts, reference)?;
             params.insert("ref".to_owned(), encode(&reference));
-            Some(agent)
+            agent
         } else {
-            self.owners(&string_param(&reference, "uri")?).into_iter().next()
+            let uri = string_param(&reference, "uri")?;
+            self.owners(&uri)
+                .into_iter()
+                .next()
+                .ok_or_else(|| McpError::invalid("no server has this resource"))?
         };
-        let agent = agent.ok_or_else(|| McpError::invalid("no server has this resource"))?;
+
         self.servers().request(&agent, "completion/complete", &params, sender).await
     }
 }
@@ -369,26 +434,78 @@ fn info() -> serde_json::Value {
     json!({ "name": "covey", "title": "Covey", "version": env!("CARGO_PKG_VERSION") })
 }
 
-/// Returns the agent and the own name of the tool whose shortened name is `name`.
+/// Returns the parameter `name`; `None` if it is missing or not a JSON object.
+fn object_param(params: &Members, name: &str) -> Option<Members> {
+    let json = params.get(name)?;
+    serde_json::from_str(json.get()).ok()
+}
+
+/// Splits a prefixed name into the agent and the name that the agent's server uses.
+fn find_prefixed(lists: &ServerLists, name: &str) -> Option<(Name, String)> {
+    lists.keys().find_map(|agent| {
+        let own_name = name.strip_prefix(&prefix(agent))?;
+        Some((agent.clone(), own_name.to_owned()))
+    })
+}
+
+/// Like `find_prefixed`, for a tool whose prefixed name was too long and had to be shortened.
 fn find_shortened(lists: &ServerLists, name: &str) -> Option<(Name, String)> {
-    lists.iter().find_map(|(agent, lists)| {
-        let tools = lists.get(&McpList::Tools)?.iter();
-        let mut tools = tools.filter_map(|tool| serde_json::from_str::<McpTool>(tool).ok());
-        let tool = tools.find(|tool| prefixed_name(agent, &tool.name) == name)?;
+    lists.iter().find_map(|(agent, agent_lists)| {
+        let tools = agent_lists.get(&McpList::Tools)?;
+        let tool = parse_tools(tools).find(|tool| prefixed_name(agent, &tool.name) == name)?;
         Some((agent.clone(), tool.name))
     })
 }
 
-/// Joins the instructions of the servers in a scope. Those of a single server stay unchanged.
+/// Parses a list of tools, and skips malformed entries.
+fn parse_tools(entries: &[String]) -> impl Iterator<Item = McpTool> {
+    entries.iter().filter_map(|json| serde_json::from_str(json).ok())
+}
+
+/// Compares `uri` with the resources and the templates in the `lists` of one agent.
+fn match_resource(lists: &BTreeMap<McpList, Vec<String>>, uri: &str) -> ResourceMatch {
+    let listed_uris = field_values(lists, McpList::Resources, "uri");
+    let is_listed = listed_uris.iter().any(|listed_uri| listed_uri == uri);
+
+    // Only the text before the first `{variable}` of a template is compared.
+    let template_prefix_len = field_values(lists, McpList::ResourceTemplates, "uriTemplate")
+        .iter()
+        .filter_map(|template| template.split('{').next())
+        .filter(|fixed_part| uri.starts_with(*fixed_part))
+        .map(str::len)
+        .max();
+
+    ResourceMatch { is_listed, template_prefix_len }
+}
+
+/// Returns the string `field` of each entry of `list` that has it.
+fn field_values(lists: &BTreeMap<McpList, Vec<String>>, list: McpList, field: &str) -> Vec<String> {
+    let Some(entries) = lists.get(&list) else { return Vec::new() };
+
+    entries
+        .iter()
+        .filter_map(|json| serde_json::from_str::<Members>(json).ok())
+        .filter_map(|entry| string_param(&entry, field).ok())
+        .collect()
+}
+
+/// Joins the instructions of the servers in a scope. If the scope has a single server, its
+/// instructions are passed on unchanged.
 fn instructions(scope: &McpScope, mut by_agent: BTreeMap<Name, String>) -> String {
     if let Some(agent) = scope.only_agent() {
         return by_agent.remove(agent).unwrap_or_default();
     }
-    let sections = by_agent.into_iter().filter(|(agent, _)| scope.uses_server(agent));
-    let sections = sections.map(|(agent, text)| {
-        format!("# Instructions of {agent}, for the tools {}NAME\n\n{text}", prefix(&agent))
-    });
-    [INSTRUCTIONS.to_owned()].into_iter().chain(sections).collect::<Vec<_>>().join("\n\n")
+
+    let mut sections = vec![INSTRUCTIONS.to_owned()];
+    for (agent, text) in by_agent {
+        if scope.uses_server(&agent) {
+            let prefix = prefix(&agent);
+            sections
+                .push(format!("# Instructions of {agent}, for the tools {prefix}NAME\n\n{text}"));
+        }
+    }
+
+    sections.join("\n\n")
 }
 
 /// Encodes a notification, of the subscription `id` if there is one.
@@ -397,24 +514,33 @@ fn notification(
     id: Option<&RawValue>,
     member: Option<(&str, Box<RawValue>)>,
 ) -> String {
-    let meta = id.map(|id| ("_meta", object([(SUBSCRIPTION, id.to_owned())])));
-    let params = meta.into_iter().chain(member).map(|(name, value)| (name.to_owned(), value));
-    let params = encode(&params.collect::<Members>());
-    let members = [("jsonrpc", encode("2.0")), ("method", encode(method)), ("params", params)];
+    let mut params = Members::new();
+    if let Some(id) = id {
+        params.insert("_meta".to_owned(), object([(SUBSCRIPTION, id.to_owned())]));
+    }
+    if let Some((name, value)) = member {
+        params.insert(name.to_owned(), value);
+    }
+
+    let members =
+        [("jsonrpc", encode("2.0")), ("method", encode(method)), ("params", encode(&params))];
     object(members).get().to_owned()
 }
 
 /// Adds the members that the stateless revision requires in a result.
 fn add_stateless_members(result: Box<RawValue>, is_cacheable: bool) -> Box<RawValue> {
     let Ok(mut members) = serde_json::from_str::<Members>(result.get()) else { return result };
+
     let complete = encode("complete");
     // Any other result type means that the server requests input from the client.
     let is_complete = members.get("resultType").is_none_or(|kind| kind.get() == complete.get());
     members.entry("resultType".to_owned()).or_insert(complete);
+
     if is_cacheable && is_complete {
         members.entry("ttlMs".to_owned()).or_insert_with(|| encode(&0));
         members.entry("cacheScope".to_owned()).or_insert_with(|| encode("private"));
     }
+
     encode(&members)
 }
 

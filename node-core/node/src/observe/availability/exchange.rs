@@ -1,4 +1,8 @@
-//! Anti-entropy of histories: a node pulls the days whose hashes differ from its own.
+//! Anti-entropy of the availability histories.
+//!
+//! A node sends a member the hash of each day in its history. The member responds, page by page,
+//! with the *tracks* (the records of one agent on one day) of the days that differ. Each response
+//! also carries the member's clock, so that a node with a wrong clock can correct its records.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -21,16 +25,17 @@ use crate::{
 const INTERVAL: Duration = Duration::from_mins(5);
 /// Delay after the arrival of a member, in which it loads its history and further members arrive.
 const ARRIVAL_DELAY: Duration = Duration::from_secs(2);
-/// Members in one exchange: all in a home. In a larger cluster, successive exchanges take turns.
+/// Maximum number of members in one exchange, which covers a typical home. In a larger cluster, the
+/// members take turns.
 const MAX_MEMBERS: usize = 8;
 /// Size in bytes at which a page ends; well below the limit of a frame.
 const PAGE_LEN: usize = 128 << 10;
-/// Pages from one member in one exchange: a month of 10,000 agents.
+/// Maximum number of pages from one member in one exchange; enough for a month of 10,000 agents.
 const MAX_PAGES: usize = 256;
 /// Smallest difference of clocks that is corrected. A smaller one may be the delay of a response.
 const MIN_CLOCK_OFFSET_MS: u64 = 2_000;
 
-/// Place of a track in a history.
+/// Position of a track in a history.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct TrackKey {
     pub(super) day: u64,
@@ -41,6 +46,7 @@ pub(super) struct TrackKey {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct HistoryQuery {
     pub(super) cluster: ClusterId,
+    /// Hash of each day that the sender has, by the number of the day.
     pub(super) digests: BTreeMap<u64, Digest>,
     /// Last track of the previous page.
     pub(super) after: Option<TrackKey>,
@@ -67,8 +73,11 @@ pub(super) fn register(rpc: &NodeRpc, state: Arc<Mutex<State>>) {
         let state = Arc::clone(&state);
         async move {
             let mut state = state.lock();
-            let is_same_cluster = state.cluster == Some(query.cluster);
-            is_same_cluster.then(|| page(&mut state.history, &query))
+            if state.cluster != Some(query.cluster) {
+                return None;
+            }
+
+            Some(page(&mut state.history, &query))
         }
     });
 }
@@ -94,17 +103,21 @@ pub(super) async fn run(base: Base, availability: Availability) {
     }
 }
 
+/// Returns the next tracks of the days whose hashes differ from the hashes in `query`.
 pub(super) fn page(history: &mut UptimeHistory, query: &HistoryQuery) -> HistoryPage {
     let mut page = HistoryPage { tracks: BTreeMap::new(), has_more: false, clock: clock::wall() };
     let mut len = 0;
 
     let digests = history.digests();
-    let differing =
-        history.days.iter().filter(|(day, _)| digests.get(*day) != query.digests.get(*day));
-    for (number, day) in differing {
+    for (number, day) in &history.days {
+        if digests.get(number) == query.digests.get(number) {
+            continue;
+        }
+
         for (name, track) in &day.tracks {
             let key = TrackKey { day: *number, name: name.clone() };
-            if Some(&key) <= query.after.as_ref() {
+            let was_sent = query.after.as_ref().is_some_and(|last_sent| key <= *last_sent);
+            if was_sent {
                 continue;
             }
             if len >= PAGE_LEN {
@@ -116,6 +129,7 @@ pub(super) fn page(history: &mut UptimeHistory, query: &HistoryQuery) -> History
             page.tracks.insert(key, track.clone());
         }
     }
+
     page
 }
 
@@ -126,6 +140,7 @@ impl Availability {
         let mut members = self.rpc.peers();
         members.retain(|member| self.rpc.role_of(*member) > Some(Role::Observer));
 
+        // Each interval begins with another member, so that all members get a turn.
         let turn = usize::try_from(clock::wall().0 / 1_000 / INTERVAL.as_secs()).unwrap_or(0);
         let first = turn.checked_rem(members.len()).unwrap_or(0);
         members.rotate_left(first);
@@ -135,6 +150,8 @@ impl Availability {
         join_all(pulls).await.into_iter().flatten().collect()
     }
 
+    /// Merges the history of `member`, and returns by how many milliseconds its clock is ahead.
+    /// Returns `None` if the exchange is incomplete, or the clock of the member is not set.
     async fn pull(&self, member: NodeId) -> Option<i64> {
         let mut query = {
             let mut state = self.state.lock();
@@ -146,42 +163,53 @@ impl Availability {
             let offset_ms =
                 page.clock.0.cast_signed().saturating_sub(clock::wall().0.cast_signed());
             self.merge(query.cluster, &page);
+
             if !page.has_more {
-                return page.clock.is_set().then_some(offset_ms);
+                return if page.clock.is_set() { Some(offset_ms) } else { None };
             }
+
             query.after = page.tracks.into_keys().next_back();
         }
+
         None
     }
 
     fn merge(&self, cluster: ClusterId, page: &HistoryPage) {
+        // This node may have joined another cluster since it sent the query.
         let mut state = self.state.lock();
         if state.cluster != Some(cluster) {
             return;
         }
 
-        // Records of the future would hide outages. If this clock is behind, a later pull gets them.
+        // Records of the future would hide outages. If this clock is behind, a later pull gets
+        // them.
         let end = state.now() + Duration::from_millis(MIN_CLOCK_OFFSET_MS);
         let today = day_of(state.now());
         let kept_days = today.saturating_sub(KEPT_DAYS)..=today;
-        for (key, track) in page.tracks.iter().filter(|(key, _)| kept_days.contains(&key.day)) {
-            state.history.merge(key.day, &key.name, &track.until(end));
+
+        for (key, track) in &page.tracks {
+            if kept_days.contains(&key.day) {
+                state.history.merge(key.day, &key.name, &track.until(end));
+            }
         }
     }
 
-    /// Adopts the common time of the members. Otherwise "up" by a wrong clock would cover an outage.
+    /// Adopts the common time of the members. Otherwise, uptime that is recorded with a wrong clock
+    /// could hide an outage.
     fn correct_clock(&self, offsets_ms: Vec<i64>) {
         let Some(offset_ms) = common_offset(offsets_ms) else { return };
 
         let mut state = self.state.lock();
         if state.clock_offset_ms.abs_diff(offset_ms) > MIN_CLOCK_OFFSET_MS {
+            tracing::debug!(offset_ms, "availability follows the clocks of the members");
             state.clock_offset_ms = offset_ms;
             self.recorder.lock().interrupt();
         }
     }
 }
 
-/// Returns the offset of the median clock, including that of this node; `None` without others.
+/// Returns the offset of the median among the clocks of the members and of this node; `None`
+/// without members.
 ///
 /// Of two clocks the later one counts, since a computer without a clock battery boots in the past.
 /// A single member cannot move the time by more than a day.

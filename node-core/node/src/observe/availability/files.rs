@@ -1,4 +1,8 @@
-//! Files of the history: one per day. The members fill in a file that is lost or damaged.
+//! Stores the availability history on disk, in one file per day.
+//!
+//! A file is named after the number of its day, and begins with a checksum that also covers the id
+//! of the cluster. A file that is lost or damaged is no error, because the next exchange with the
+//! members fills in its day.
 
 use std::{collections::BTreeMap, fs, io, path::Path, time::Duration};
 
@@ -25,7 +29,8 @@ struct FinalSave(Availability);
 
 impl Drop for FinalSave {
     fn drop(&mut self) {
-        save(&self.0.folder, &self.0.state);
+        let Self(availability) = self;
+        save(&availability.folder, &availability.state);
     }
 }
 
@@ -39,9 +44,11 @@ pub(super) async fn run(base: Base, availability: Availability) {
     while ticks.next().await {
         let entries = availability.state.lock().history.entry_count();
         unsaved_intervals += 1;
-        if entries == saved_entries && unsaved_intervals < RESTING_INTERVALS {
+        let is_at_rest = entries == saved_entries;
+        if is_at_rest && unsaved_intervals < RESTING_INTERVALS {
             continue;
         }
+
         saved_entries = entries;
         unsaved_intervals = 0;
 
@@ -49,6 +56,7 @@ pub(super) async fn run(base: Base, availability: Availability) {
 
         let Availability { folder, state, .. } = availability.clone();
         let _join_result = spawn_blocking(move || {
+            // The earlier time counts, so that a clock that is ahead does not delete the history.
             let now = state.lock().now();
             expire(&folder, &state, trusted_time.min(now));
             save(&folder, &state);
@@ -62,28 +70,27 @@ pub(super) fn load(folder: &Path, cluster: ClusterId) -> UptimeHistory {
     let mut history = UptimeHistory::default();
     for number in stored_days(folder) {
         let bytes = fs::read(folder.join(number.to_string())).unwrap_or_default();
-        for (name, track) in decode(&bytes, cluster).unwrap_or_default() {
+        let Some(tracks) = decode(&bytes, cluster) else {
+            tracing::debug!(day = number, "skipping a damaged or foreign availability file");
+            continue;
+        };
+
+        for (name, track) in tracks {
             history.merge(number, &name, &track);
         }
     }
 
-    history.days.values_mut().for_each(|day| day.is_saved = true);
+    // Merging has marked the days as changed.
+    for day in history.days.values_mut() {
+        day.is_saved = true;
+    }
+
     history
 }
 
 /// Writes the days that have changed; after a failure, the next call tries again. Blocks.
 pub(super) fn save(folder: &Path, state: &Mutex<State>) {
-    let mut unsaved = Vec::new();
-    {
-        let mut state = state.lock();
-        let Some(cluster) = state.cluster else { return };
-        for (number, day) in state.history.days.iter_mut().filter(|(_, day)| !day.is_saved) {
-            day.is_saved = true;
-            unsaved.push((*number, encode(&day.tracks, cluster)));
-        }
-    }
-
-    for (number, bytes) in unsaved {
+    for (number, bytes) in take_unsaved(state) {
         if let Err(error) = write(folder, number, &bytes) {
             tracing::debug!(%error, "cannot save the availability");
             state.lock().history.days.entry(number).or_default().is_saved = false;
@@ -91,27 +98,48 @@ pub(super) fn save(folder: &Path, state: &Mutex<State>) {
     }
 }
 
+/// Encodes the days that have changed, and marks them as saved. The caller can then write them
+/// without holding the lock.
+fn take_unsaved(state: &Mutex<State>) -> Vec<(u64, Vec<u8>)> {
+    let mut state = state.lock();
+    let Some(cluster) = state.cluster else { return Vec::new() };
+
+    let mut unsaved = Vec::new();
+    for (number, day) in &mut state.history.days {
+        if !day.is_saved {
+            day.is_saved = true;
+            unsaved.push((*number, encode(&day.tracks, cluster)));
+        }
+    }
+    unsaved
+}
+
 /// Deletes the days that no report covers at `now`. Blocks.
 pub(super) fn expire(folder: &Path, state: &Mutex<State>, now: Wall) {
     let first_day = day_of(now).saturating_sub(KEPT_DAYS);
     state.lock().history.days.retain(|number, _| *number >= first_day);
 
-    for number in stored_days(folder).into_iter().filter(|number| *number < first_day) {
-        // The next run tries again.
-        drop(fs::remove_file(folder.join(number.to_string())));
+    for number in stored_days(folder) {
+        if number < first_day {
+            // After a failure, the next call tries again.
+            let _ = fs::remove_file(folder.join(number.to_string()));
+        }
     }
 }
 
+/// Returns the numbers of the days that have a file.
 fn stored_days(folder: &Path) -> Vec<u64> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
+    let Ok(entries) = fs::read_dir(folder) else { return Vec::new() };
+
+    entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 
 fn write(folder: &Path, day: u64, bytes: &[u8]) -> io::Result<()> {
-    // Without its parents, so that a deleted data folder does not reappear.
+    // The parents are not created, so that a deleted data folder does not reappear.
     if !folder.exists() {
         fs::create_dir(folder)?;
     }
+
     volume::replace_private(&folder.join(day.to_string()), bytes)
 }
 
@@ -127,6 +155,7 @@ fn decode(bytes: &[u8], cluster: ClusterId) -> Option<BTreeMap<Name, Track>> {
     if *sum != checksum(body, cluster) {
         return None;
     }
+
     wire::from_bytes(body).ok()
 }
 

@@ -1,5 +1,9 @@
-//! History of all agents, by day. At each moment the greatest observation prevails, so merging is
-//! commutative, associative and idempotent: nodes that have exchanged their histories hold the same.
+//! Availability history of all agents, by day.
+//!
+//! Each agent has a *track* per day: intervals of time, each with an *observation*, which is the
+//! state of the agent and the evidence for it. Observations are ordered by the strength of their
+//! evidence, and at each moment the greatest prevails. Merging is therefore commutative,
+//! associative and idempotent, so nodes that have exchanged their histories hold the same records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,7 +39,7 @@ pub(super) enum NoteKind {
     Removed,
     /// The agent continued from a snapshot that `node` took at `taken`, before it was lost.
     Restored { node: NodeId, taken: Wall },
-    /// `node` has set the changes aside without which the agent continued.
+    /// `node` has returned, and has set aside the changes that the restored agent lacks.
     KeptAside { node: NodeId },
     /// The agent started without the state of its memory, or a user gave up its files.
     StateLost,
@@ -55,6 +59,7 @@ pub(super) struct Track {
 #[derive(Debug, Default)]
 pub(super) struct Day {
     pub(super) tracks: BTreeMap<Name, Track>,
+    /// Whether the file of this day has all of its records.
     pub(super) is_saved: bool,
     /// Cached hash of `tracks`.
     digest: Option<Digest>,
@@ -94,6 +99,7 @@ impl Track {
         Self { intervals, notes: self.notes.clone() }
     }
 
+    /// Gives the weakest evidence to all uptime between `from` and `to`.
     fn demote_uptime(&mut self, from: Wall, to: Wall) {
         for old in std::mem::take(&mut self.intervals) {
             let mut inside = old.clipped(from, to);
@@ -112,6 +118,7 @@ impl Track {
         if new.length_ms() == 0 {
             return false;
         }
+
         // Includes the adjacent intervals, which may join the new one.
         let first = self.intervals.partition_point(|old| old.to < new.from);
         let end = self.intervals.partition_point(|old| old.from <= new.to);
@@ -120,10 +127,15 @@ impl Track {
         let mut merged = Vec::new();
         let mut covered_until = new.from;
         for old in touched {
+            // The gap before `old` goes to `new`, and `old` keeps its part before `new`.
             append(&mut merged, new.clipped(covered_until, old.from));
             append(&mut merged, old.clipped(old.from, new.from));
+
+            // Where both overlap, the greater observation wins.
             let winner = if old.observation < new.observation { new } else { old };
             append(&mut merged, winner.clipped(old.from.max(new.from), old.to.min(new.to)));
+
+            // `old` also keeps its part after `new`.
             append(&mut merged, old.clipped(new.to, old.to));
             covered_until = old.to;
         }
@@ -141,11 +153,12 @@ fn append(intervals: &mut Vec<Interval>, next: Interval) {
     if next.length_ms() == 0 {
         return;
     }
+
     match intervals.last_mut() {
         Some(last) if last.to == next.from && last.observation == next.observation => {
             last.to = next.to;
         }
-        Some(_) | None => intervals.push(next),
+        _ => intervals.push(next),
     }
 }
 
@@ -157,6 +170,7 @@ impl UptimeHistory {
         }
     }
 
+    /// Adds a note, unless the track of its day is full.
     pub(super) fn note(&mut self, name: &Name, note: Note) {
         self.change(day_of(note.at), name, |track| {
             track.notes.len() < MAX_ENTRIES && track.notes.insert(note)
@@ -168,13 +182,17 @@ impl UptimeHistory {
         for interval in track.intervals.iter().take(MAX_ENTRIES) {
             self.record_in(day, name, interval);
         }
+
         for note in track.notes.iter().filter(|note| day_of(note.at) == day) {
             self.note(name, *note);
         }
     }
 
-    /// Gives the weakest evidence to the time up that a clock is about to repeat, so that outages
-    /// overrule it. Nothing is deleted, since the clock may have been right before it was set back.
+    /// Handles a clock that went back from `before` to `now`, and will pass through that time
+    /// again.
+    ///
+    /// The uptime recorded for that time gets the weakest evidence, so that outages overrule it.
+    /// Nothing is deleted, since the clock may have been right before it was set back.
     pub(super) fn set_clock_back(&mut self, before: Wall, now: Wall) {
         if before <= now {
             return;
@@ -198,25 +216,33 @@ impl UptimeHistory {
             }
             whole.notes.extend(&track.notes);
         }
+
         whole
     }
 
     /// Returns the number of intervals and notes, which stays the same while no agent changes.
     pub(super) fn entry_count(&self) -> usize {
-        let tracks = self.days.values().flat_map(|day| day.tracks.values());
-        tracks.map(|track| track.intervals.len() + track.notes.len()).sum()
+        self.days
+            .values()
+            .flat_map(|day| day.tracks.values())
+            .map(|track| track.intervals.len() + track.notes.len())
+            .sum()
     }
 
     /// Returns a hash of each day.
     pub(super) fn digests(&mut self) -> BTreeMap<u64, Digest> {
         let mut digests = BTreeMap::new();
-        for (number, Day { tracks, digest, .. }) in &mut self.days {
-            let hash = || *blake3::hash(&wire::to_bytes(&*tracks).unwrap_or_default()).as_bytes();
-            digests.insert(*number, *digest.get_or_insert_with(hash));
+        for (number, day) in &mut self.days {
+            let digest = day.digest.get_or_insert_with(|| {
+                let bytes = wire::to_bytes(&day.tracks).unwrap_or_default();
+                *blake3::hash(&bytes).as_bytes()
+            });
+            digests.insert(*number, *digest);
         }
         digests
     }
 
+    /// Adds the part of `interval` that lies within `day`.
     fn record_in(&mut self, day: u64, name: &Name, interval: &Interval) {
         let midnight = day.saturating_mul(DAY_MS);
         let part = interval.clipped(Wall(midnight), Wall(midnight.saturating_add(DAY_MS)));
@@ -228,7 +254,8 @@ impl UptimeHistory {
     /// Edits a track; `edit` returns `true` if it has changed anything.
     fn change(&mut self, day: u64, name: &Name, edit: impl FnOnce(&mut Track) -> bool) {
         let day = self.days.entry(day).or_default();
-        if edit(day.tracks.entry(name.clone()).or_default()) {
+        let track = day.tracks.entry(name.clone()).or_default();
+        if edit(track) {
             day.digest = None;
             day.is_saved = false;
         }

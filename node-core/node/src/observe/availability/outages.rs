@@ -1,4 +1,9 @@
 //! Outages of an agent, in words: the cause, what Covey did, and what became of the data.
+//!
+//! An outage is a *run* of adjacent intervals in which the agent was down. The most telling of
+//! these intervals gives the cause, and the state after the run shows how it ended. *Notes*, which
+//! are copies of events such as a restore, then add the effect on the data. Reports use this
+//! module.
 
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
@@ -14,7 +19,7 @@ use super::{
 
 /// Greatest distance of an event from the outage that it explains; covers the delay of a sample.
 const NOTE_TOLERANCE: Duration = Duration::from_secs(5);
-/// Shortest wait that is the cause of an outage. Every move includes a shorter one.
+/// Shortest wait that counts as the cause of an outage, because every move includes a short wait.
 const MIN_WAIT_MS: u64 = 5_000;
 
 /// Unbroken time in which an agent should have served, and did not.
@@ -55,8 +60,12 @@ pub(super) fn runs(intervals: &[Interval]) -> impl Iterator<Item = &[Interval]> 
     intervals.chunk_by(|a, b| a.to == b.from && cause_of(a).is_some() && cause_of(b).is_some())
 }
 
+/// Returns why the agent was down in `interval`; `None` if it was not down.
 pub(super) fn cause_of(interval: &Interval) -> Option<&OutageCause> {
-    if let ServiceState::Down(cause) = &interval.observation.state { Some(cause) } else { None }
+    match &interval.observation.state {
+        ServiceState::Down(cause) => Some(cause),
+        ServiceState::Up(_) | ServiceState::Stopped => None,
+    }
 }
 
 /// Returns the outages of an agent, oldest first.
@@ -69,7 +78,8 @@ pub(super) fn list(
     let mut outages: Vec<_> =
         runs(&lifetime.track.intervals).filter_map(|run| narrator.outage(run)).collect();
 
-    // A later verdict replaces an earlier one: a loss that of a rollback, and a restore both.
+    // Each note overwrites what earlier notes said about the data of its outage, so the notes are
+    // applied by rising precedence: rollback, loss, restore.
     let mut notes: Vec<_> = lifetime.track.notes.iter().copied().collect();
     notes.sort_by_key(|note| match note.kind {
         NoteKind::RolledBack => 0,
@@ -84,17 +94,24 @@ pub(super) fn list(
     outages
 }
 
+/// Puts the outages of one agent into words.
 struct Narrator<'a> {
     lifetime: &'a Lifetime,
+    /// Whether Covey keeps data of the agent.
     has_data: bool,
+    /// Names of the nodes.
     names: &'a BTreeMap<NodeId, String>,
 }
 
 impl Narrator<'_> {
     /// Describes a run; `None` unless it is an outage.
     fn outage(&self, run: &[Interval]) -> Option<Outage> {
-        let (from, to) = (run.first()?.from, run.last()?.to);
-        let mut cause = cause_of(run.iter().min_by_key(|interval| Reverse(weight(interval)))?)?;
+        // `min_by_key` returns the first of equal intervals, whereas `max_by_key` returns the last.
+        let most_telling = run.iter().min_by_key(|interval| Reverse(weight(interval)))?;
+        let mut cause = cause_of(most_telling)?;
+
+        let from = run.first()?.from;
+        let to = run.last()?.to;
         let before = self.state_at(Wall(from.0.saturating_sub(1)));
         let after = self.state_at(to);
 
@@ -115,29 +132,33 @@ impl Narrator<'_> {
         };
 
         let is_first = self.lifetime.track.intervals.first() == run.first();
+        let is_start_unknown = before.is_none() && !is_first;
+        let is_end_unknown = after.is_none() && !is_ongoing;
         let has_resumed = matches!(after, Some(ServiceState::Up(_)));
+
         Some(Outage {
             from,
             to,
             is_ongoing,
-            is_partial: before.is_none() && !is_first || after.is_none() && !is_ongoing,
+            is_partial: is_start_unknown || is_end_unknown,
             cause: self.cause(cause),
             action,
-            data: (self.has_data && has_resumed).then_some(OutageData::Complete),
+            data: if self.has_data && has_resumed { Some(OutageData::Complete) } else { None },
         })
     }
 
     /// Adds a note to the nearest outage. A loss of data is listed even if nobody saw an outage.
     fn explain(&self, outages: &mut Vec<Outage>, note: Note) {
-        let distance = |outage: &Outage| outage.from.since(note.at).max(note.at.since(outage.to));
-        let nearest = outages.iter_mut().min_by_key(|outage| distance(outage));
-        let nearest = nearest.filter(|outage| distance(outage) <= NOTE_TOLERANCE);
+        let nearest = outages
+            .iter_mut()
+            .filter(|outage| distance(outage, note.at) <= NOTE_TOLERANCE)
+            .min_by_key(|outage| distance(outage, note.at));
 
         match (note.kind, nearest) {
             (NoteKind::RolledBack, Some(outage)) => {
-                "The update failed, and Covey went back to the previous version"
-                    .clone_into(&mut outage.action);
-                outage.data = self.has_data.then_some(OutageData::Undone);
+                outage.action =
+                    "The update failed, and Covey went back to the previous version".to_owned();
+                outage.data = if self.has_data { Some(OutageData::Undone) } else { None };
             }
             (NoteKind::StateLost, Some(outage))
                 if !self.has_data || self.has_lost_files(outage) =>
@@ -167,21 +188,29 @@ impl Narrator<'_> {
         let absences =
             [OutageCause::Offline(*host), OutageCause::Asleep(*host), OutageCause::ShutDown(*host)];
 
-        let intervals = self.lifetime.track.intervals.iter();
-        let run = intervals.filter(|interval| (outage.from..outage.to).contains(&interval.from));
-        !run.filter_map(cause_of).any(|cause| absences.contains(cause))
+        let intervals = &self.lifetime.track.intervals;
+        let was_host_missing = intervals
+            .iter()
+            .filter(|interval| (outage.from..outage.to).contains(&interval.from))
+            .filter_map(cause_of)
+            .any(|cause| absences.contains(cause));
+        !was_host_missing
     }
 
     /// Returns what became of the changes that `host` had made after its snapshot.
     fn loss(&self, restore: Note, host: NodeId, after: Wall) -> OutageData {
-        // A conflict after the next loss of the same host belongs to that loss.
-        let is_next_loss = |note: &Note| matches!(note.kind, NoteKind::Restored { node, taken } if node == host && taken > restore.at);
-        let later_notes = self.lifetime.track.notes.range(restore..);
-        let is_kept = later_notes
-            .take_while(|note| !is_next_loss(note))
-            .any(|note| note.kind == NoteKind::KeptAside { node: host });
+        for note in self.lifetime.track.notes.range(restore..) {
+            match note.kind {
+                NoteKind::KeptAside { node } if node == host => {
+                    return OutageData::KeptAside { after };
+                }
+                // Changes that are set aside after the next loss of this host belong to that loss.
+                NoteKind::Restored { node, taken } if node == host && taken > restore.at => break,
+                _ => {}
+            }
+        }
 
-        if is_kept { OutageData::KeptAside { after } } else { OutageData::Missing { after } }
+        OutageData::Missing { after }
     }
 
     fn cause(&self, cause: &OutageCause) -> String {
@@ -193,14 +222,11 @@ impl Narrator<'_> {
             OutageCause::Offline(node) => format!("{} went offline", self.name(*node)),
             OutageCause::Asleep(node) => format!("{} went to sleep", self.name(*node)),
             OutageCause::ShutDown(node) => format!("Covey was shut down on {}", self.name(*node)),
-            OutageCause::Exit(text) | OutageCause::Fault(text) => {
-                let mut letters = text.chars();
-                let initial = letters.next().map(|letter| letter.to_ascii_uppercase());
-                initial.into_iter().chain(letters).collect()
-            }
+            OutageCause::Exit(text) | OutageCause::Fault(text) => capitalized(text),
         }
     }
 
+    /// Describes how an outage ended, after which the agent ran on `host`.
     fn recovery(&self, cause: &OutageCause, host: NodeId, has_moved: bool) -> String {
         let name = self.name(host);
         match cause {
@@ -222,10 +248,14 @@ impl Narrator<'_> {
         }
     }
 
+    /// Returns the state of the agent at `time`; `None` if no computer observed it.
     fn state_at(&self, time: Wall) -> Option<&ServiceState> {
         let intervals = &self.lifetime.track.intervals;
-        let interval = intervals.get(intervals.partition_point(|interval| interval.to <= time))?;
-        (interval.from <= time).then_some(&interval.observation.state)
+        let index = intervals.partition_point(|interval| interval.to <= time);
+        match intervals.get(index) {
+            Some(interval) if interval.from <= time => Some(&interval.observation.state),
+            _ => None,
+        }
     }
 
     fn name(&self, node: NodeId) -> &str {
@@ -233,7 +263,18 @@ impl Narrator<'_> {
     }
 }
 
-/// Returns how well an interval explains its outage. The first of the greatest weight is the cause.
+/// Returns how far `time` lies before or after an outage; zero during the outage.
+fn distance(outage: &Outage, time: Wall) -> Duration {
+    outage.from.since(time).max(time.since(outage.to))
+}
+
+fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    let Some(initial) = letters.next() else { return String::new() };
+    format!("{}{}", initial.to_ascii_uppercase(), letters.as_str())
+}
+
+/// Returns how well an interval explains its outage; a greater weight is a better explanation.
 fn weight(interval: &Interval) -> u8 {
     match cause_of(interval) {
         Some(OutageCause::Waiting(_)) if interval.length_ms() < MIN_WAIT_MS => 0,

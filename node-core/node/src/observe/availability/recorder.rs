@@ -1,4 +1,9 @@
-//! Turns successive sightings into intervals.
+//! Turns successive sightings of agents into the intervals of the availability history.
+//!
+//! A *sighting* is what this node sees of an agent at one instant; the sampler delivers one about
+//! every second. Usually a sighting holds until the next one. While a host is silent, however, the
+//! sightings are *doubtful* and the time stays undecided, until a later sighting shows whether the
+//! host had failed. *Witnessed* is the strongest evidence, and overrules the host's own records.
 
 use std::{collections::BTreeMap, mem::discriminant, time::Duration};
 
@@ -7,8 +12,8 @@ use covey_types::{DurationExt as _, Name, NodeId, Wall};
 
 use super::history::{Interval, UptimeHistory};
 
-/// Time for which a recovery counts as witnessed. It overrules the witnesses of the outage that
-/// notice its end later.
+/// Time for which a recovery counts as witnessed, so that it overrules the records of nodes that
+/// notice the end of the outage later.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 
 /// Latest sighting of each agent.
@@ -17,6 +22,7 @@ pub(super) struct Recorder {
     cursors: BTreeMap<Name, Cursor>,
 }
 
+/// Progress of the recording for one agent.
 #[derive(Debug)]
 struct Cursor {
     /// End of the time that is decided.
@@ -47,16 +53,10 @@ impl Recorder {
         sightings: Vec<(Name, Sighting)>,
         history: &mut UptimeHistory,
     ) {
+        // The cursors of agents without a sighting are not put back.
         let mut cursors = std::mem::take(&mut self.cursors);
         for (name, sighting) in sightings {
-            let unseen = Cursor {
-                until: now,
-                latest: Sighting::Unknown,
-                host: None,
-                known: None,
-                witnessed_until: now,
-            };
-            let mut cursor = cursors.remove(&name).unwrap_or(unseen);
+            let mut cursor = cursors.remove(&name).unwrap_or_else(|| Cursor::new(now));
             if let Some(interval) = cursor.advance(now, sighting) {
                 history.record(&name, &interval);
             }
@@ -66,17 +66,34 @@ impl Recorder {
 }
 
 impl Cursor {
+    fn new(now: Wall) -> Self {
+        Self {
+            until: now,
+            latest: Sighting::Unknown,
+            host: None,
+            known: None,
+            witnessed_until: now,
+        }
+    }
+
     /// Takes the next sighting, and returns the interval that it decides.
     fn advance(&mut self, now: Wall, sighting: Sighting) -> Option<Interval> {
         let was_up =
             matches!(self.latest, Sighting::Known(Observation { state: ServiceState::Up(_), .. }));
         let mut from = self.until;
 
+        // `past` applies to the undecided time up to `now`, and `next` applies from `now` on.
         let (past, mut next) = match sighting {
             Sighting::Doubtful { .. } if self.latest != Sighting::Unknown => {
-                // An outage lasted until now, whereas a silent host may have failed earlier.
                 let previous = std::mem::replace(&mut self.latest, sighting);
-                let (Sighting::Known(observation), false) = (previous, was_up) else { return None };
+
+                // Uptime stays undecided, because a silent host may have failed before now. Any
+                // other known state has lasted until now.
+                if was_up {
+                    return None;
+                }
+                let Sighting::Known(observation) = previous else { return None };
+
                 self.until = now;
                 return Some(Interval { from, to: now, observation });
             }
@@ -87,7 +104,10 @@ impl Cursor {
                 return None;
             }
             Sighting::Unhealthy { observation, failed_for } if was_up => {
-                from = from.min(Wall(now.0.saturating_sub(failed_for.saturating_millis())));
+                // The outage is dated back to the first failed health check.
+                let first_failure = Wall(now.0.saturating_sub(failed_for.saturating_millis()));
+                from = from.min(first_failure);
+
                 let state = observation.state.clone();
                 (Some(Observation { evidence: Evidence::Witnessed, state }), observation)
             }
@@ -99,7 +119,8 @@ impl Cursor {
             }
         };
 
-        // A host without its cable still claims to serve, until and beyond the end of the takeover.
+        // A host that has lost its network still records that it serves, even after the takeover.
+        // The recovery needs the strongest evidence to overrule those records.
         let follows_witnessed_outage = matches!(
             past,
             Some(Observation { evidence: Evidence::Witnessed, state: ServiceState::Down(_) })
@@ -119,32 +140,36 @@ impl Cursor {
         self.known = Some(next.clone());
         self.latest = Sighting::Known(next);
         self.until = now;
-        Some(Interval { from, to: now, observation: past? })
+
+        past.map(|observation| Interval { from, to: now, observation })
     }
 
-    /// Returns the observation for the undecided time, given the one that follows it.
+    /// Returns the observation for the undecided time, given the observation that follows it.
     fn observation_before(&self, next: &Observation) -> Option<Observation> {
-        let offline = |host: NodeId| Observation {
-            evidence: Evidence::Witnessed,
-            state: ServiceState::Down(OutageCause::Offline(host)),
-        };
-
         match &self.latest {
-            // On a busy computer, the whole silence before a spare may lie between two samples.
+            // On a busy computer, the host may fall silent and its spare (a standby instance) may
+            // take over between two samples.
             Sighting::Known(Observation { state: ServiceState::Up(host), .. })
                 if next.evidence == Evidence::Witnessed && is_takeover(next, *host) =>
             {
-                Some(offline(*host))
+                Some(witnessed_offline(*host))
             }
             Sighting::Known(observation) | Sighting::Unhealthy { observation, .. } => {
                 Some(observation.clone())
             }
             Sighting::Doubtful { silent_host: Some(host) } if is_takeover(next, *host) => {
-                Some(offline(*host))
+                Some(witnessed_offline(*host))
             }
             Sighting::Doubtful { .. } => Some(next.clone()),
             Sighting::Unknown => None,
         }
+    }
+}
+
+fn witnessed_offline(host: NodeId) -> Observation {
+    Observation {
+        evidence: Evidence::Witnessed,
+        state: ServiceState::Down(OutageCause::Offline(host)),
     }
 }
 
@@ -160,8 +185,8 @@ fn is_takeover(next: &Observation, silent_host: NodeId) -> bool {
     }
 }
 
-/// Keeps the first text of a lasting cause. Otherwise each attempt of a crash loop, and each tick of
-/// a countdown, would be an interval.
+/// Keeps the first text of a lasting cause. Otherwise each attempt of a crash loop, and each tick
+/// of a countdown, would be an interval.
 fn keep_cause(past: &Observation, next: &mut Observation) {
     let (ServiceState::Down(past), ServiceState::Down(next)) = (&past.state, &mut next.state)
     else {
@@ -169,7 +194,8 @@ fn keep_cause(past: &Observation, next: &mut Observation) {
     };
 
     let is_retry = *next == OutageCause::Starting && matches!(past, OutageCause::Exit(_));
-    if is_retry || discriminant(&*next) == discriminant(past) {
+    let is_same_kind = discriminant(&*next) == discriminant(past);
+    if is_retry || is_same_kind {
         next.clone_from(past);
     }
 }

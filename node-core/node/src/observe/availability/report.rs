@@ -1,4 +1,8 @@
-//! Reports: totals, strip and outages of agents over a range of time.
+//! Availability reports, for the panel and the command line.
+//!
+//! For each agent, a report has the total time in each state, the outages, and a *strip*: the range
+//! of the report in equal cells, which is drawn as a bar. The records are cleaned up first, so that
+//! an ordinary start is no outage, and outages that are moments apart count as one.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,8 +18,9 @@ use super::{
 
 /// Longest range of a report.
 pub(crate) const MAX_SPAN: Duration = Duration::from_hours(30 * 24);
-/// Cells of the strip on the page of an agent, and in a list.
+/// Cells of the strip on the page of an agent.
 const DETAILED_CELLS: u64 = 60;
+/// Cells of the strip in a list of agents.
 const COMPACT_CELLS: u64 = 12;
 /// Outages in a detailed report; more than a person reads.
 const MAX_OUTAGES: usize = 200;
@@ -24,9 +29,10 @@ const REMOVAL_DELAY: Duration = Duration::from_secs(2);
 /// Longest wait for a computer that belongs to an ordinary start. Computers that boot together find
 /// each other within this time.
 const START_WAIT_MS: u64 = 60_000;
-/// Shortest time up that ends an outage. The samples of two busy nodes differ by less.
+/// Shortest uptime that ends an outage. It exceeds the lag between the samples of two busy nodes.
 const MIN_RECOVERY: Duration = Duration::from_secs(2);
-/// Age up to which the latest record stands for the present: the time to declare a silent host down.
+/// Age up to which the latest record stands for the present: the time to declare a silent host
+/// down.
 const RECORDING_LAG: Duration = Duration::from_secs(10);
 
 /// Availability of agents between two times.
@@ -95,47 +101,55 @@ pub(crate) struct ReportedAgent {
     pub(crate) has_data: bool,
 }
 
-/// Records of the agent that has a name now.
+/// Records of an agent, without the records of removed agents that had the same name.
 pub(super) struct Lifetime {
     pub(super) track: Track,
+    /// Time of the oldest record.
     since: Option<Wall>,
     /// Present time, as far as it is recorded.
     pub(super) until: Wall,
 }
 
+/// Creates the report for the range that ends at `now`.
 pub(super) fn create(
     history: &UptimeHistory,
     scope: &ReportScope,
     now: Wall,
 ) -> AvailabilityReport {
-    let ago = |span_ms: u64| Wall(now.0.saturating_sub(span_ms));
-    let from = ago(scope.span.saturating_millis());
-    let (cells, max_outages) =
-        if scope.is_detailed { (DETAILED_CELLS, MAX_OUTAGES) } else { (COMPACT_CELLS, 1) };
-    let edge = |cell: u64| Wall(from.0 + (now.0 - from.0) * cell / cells);
+    let from = earlier_by(now, scope.span.saturating_millis());
+    let cells = if scope.is_detailed { DETAILED_CELLS } else { COMPACT_CELLS };
+    let max_outages = if scope.is_detailed { MAX_OUTAGES } else { 1 };
 
-    let report = |agent: &ReportedAgent| {
+    let mut agents = Vec::new();
+    for agent in &scope.agents {
         let lifetime = Lifetime::of(agent, history, now);
         let mut outages = outages::list(&lifetime, agent.has_data, &scope.node_names);
         outages.retain(|outage| outage.to > from);
 
-        AgentAvailability {
+        agents.push(AgentAvailability {
             name: agent.name.clone(),
             since: lifetime.since,
-            day: lifetime.totals(ago(DAY_MS), now),
-            week: lifetime.totals(ago(7 * DAY_MS), now),
-            month: lifetime.totals(ago(30 * DAY_MS), now),
-            strip: (0..cells).map(|cell| lifetime.totals(edge(cell), edge(cell + 1))).collect(),
+            day: lifetime.totals(earlier_by(now, DAY_MS), now),
+            week: lifetime.totals(earlier_by(now, 7 * DAY_MS), now),
+            month: lifetime.totals(earlier_by(now, 30 * DAY_MS), now),
+            strip: lifetime.strip(from, now, cells),
             outage_count: u32::try_from(outages.len()).unwrap_or(u32::MAX),
             outages: outages.into_iter().rev().take(max_outages).collect(),
-        }
-    };
-    AvailabilityReport { from, to: now, agents: scope.agents.iter().map(report).collect() }
+        });
+    }
+
+    AvailabilityReport { from, to: now, agents }
+}
+
+fn earlier_by(time: Wall, span_ms: u64) -> Wall {
+    Wall(time.0.saturating_sub(span_ms))
 }
 
 impl Lifetime {
     fn of(agent: &ReportedAgent, history: &UptimeHistory, now: Wall) -> Self {
         let Track { intervals, mut notes } = history.track(&agent.name);
+
+        // Records before the latest removal belong to a former agent with this name.
         let removal = notes.iter().rfind(|note| note.kind == NoteKind::Removed && note.at <= now);
         let start = removal.map_or(Wall(0), |note| note.at + REMOVAL_DELAY);
 
@@ -144,20 +158,41 @@ impl Lifetime {
         }
         notes.retain(|note| note.at >= start);
 
-        let mut intervals: Vec<_> = intervals.iter().map(|it| it.clipped(start, now)).collect();
-        intervals.retain(|interval| interval.length_ms() > 0);
-        let intervals = without_first_starts(&without_flicker(intervals));
+        let clipped = intervals
+            .iter()
+            .map(|interval| interval.clipped(start, now))
+            .filter(|interval| interval.length_ms() > 0)
+            .collect();
+        let intervals = without_first_starts(&without_flicker(clipped));
 
         let since = intervals.first().map(|first| first.from);
-        let latest = intervals.last().map(|last| last.to);
-        let until = latest.filter(|latest| now.since(*latest) < RECORDING_LAG).unwrap_or(now);
+        let until = match intervals.last() {
+            Some(latest) if now.since(latest.to) < RECORDING_LAG => latest.to,
+            _ => now,
+        };
         Self { track: Track { intervals, notes }, since, until }
     }
 
+    /// Divides a range into equal cells, and returns the totals of each cell.
+    fn strip(&self, from: Wall, to: Wall, cells: u64) -> Vec<AvailabilityTotals> {
+        let span_ms = to.0 - from.0;
+        (0..cells)
+            .map(|cell| {
+                let start = Wall(from.0 + span_ms * cell / cells);
+                let end = Wall(from.0 + span_ms * (cell + 1) / cells);
+                self.totals(start, end)
+            })
+            .collect()
+    }
+
+    /// Sums up the time in each state between `from` and `to`.
     fn totals(&self, from: Wall, to: Wall) -> AvailabilityTotals {
         let mut totals = AvailabilityTotals::default();
         let Some(since) = self.since else { return totals };
-        let (from, to) = (from.max(since), to.min(self.until));
+        let from = from.max(since);
+        let to = to.min(self.until);
+
+        // All time is unknown, until an interval accounts for it.
         totals.unknown_ms = to.0.saturating_sub(from.0);
 
         let intervals = &self.track.intervals;
@@ -171,17 +206,17 @@ impl Lifetime {
                 ServiceState::Stopped => totals.stopped_ms += length_ms,
             }
         }
+
         totals
     }
 }
 
 /// Joins outages between which the agent was up for less than [`MIN_RECOVERY`].
 fn without_flicker(intervals: Vec<Interval>) -> Vec<Interval> {
-    let is_down = |interval: &Interval| outages::cause_of(interval).is_some();
-    let is_up = |interval: &Interval| matches!(interval.observation.state, ServiceState::Up(_));
-
     let mut kept: Vec<Interval> = Vec::new();
     for interval in intervals {
+        // If an outage follows uptime, find the interval before that uptime. If that is a recent
+        // outage too, extend it over the uptime.
         if is_down(&interval)
             && kept.last().is_some_and(is_up)
             && let Some(index) = kept.iter().rposition(|earlier| !is_up(earlier))
@@ -192,34 +227,50 @@ fn without_flicker(intervals: Vec<Interval>) -> Vec<Interval> {
             earlier.to = interval.from;
             kept.truncate(index + 1);
         }
+
         kept.push(interval);
     }
+
     kept
 }
 
-/// Adds each start without a fault to the stopped or unknown time before it: such a start interrupts
-/// nothing, and after a restart of the node, a stack has even kept running.
+fn is_up(interval: &Interval) -> bool {
+    matches!(interval.observation.state, ServiceState::Up(_))
+}
+
+fn is_down(interval: &Interval) -> bool {
+    outages::cause_of(interval).is_some()
+}
+
+/// Counts each faultless start as part of the stopped or unknown time before it.
+///
+/// Such a start interrupts nothing. After a restart of the node, the containers of a stack have
+/// even kept running.
 fn without_first_starts(intervals: &[Interval]) -> Vec<Interval> {
     let mut kept: Vec<Interval> = Vec::new();
     for run in outages::runs(intervals) {
         let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };
         let is_start = is_plain_start(run);
 
-        match kept.last_mut().filter(|before| before.to == first.from) {
+        let adjacent_before = kept.last_mut().filter(|before| before.to == first.from);
+        match adjacent_before {
+            // Leaving the run out makes its time unknown.
             None if is_start => {}
             Some(before) if is_start && before.observation.state == ServiceState::Stopped => {
                 before.to = last.to;
             }
-            Some(_) | None => kept.extend_from_slice(run),
+            _ => kept.extend_from_slice(run),
         }
     }
+
     kept
 }
 
+/// Returns `true` if `run` is a start with neither a fault nor a long wait.
 fn is_plain_start(run: &[Interval]) -> bool {
     run.iter().all(|interval| match outages::cause_of(interval) {
         Some(OutageCause::Starting | OutageCause::Update) => true,
         Some(OutageCause::Waiting(_)) => interval.length_ms() <= START_WAIT_MS,
-        Some(_) | None => false,
+        _ => false,
     })
 }

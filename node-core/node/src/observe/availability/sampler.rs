@@ -1,4 +1,8 @@
-//! Task that looks at all agents: once a second, and whenever one begins or ceases to run.
+//! Task that samples the state of all agents: once a second, and whenever an agent starts or stops.
+//!
+//! A sample is taken inside the event loop. It has a *sighting* of each agent, which the recorder
+//! turns into intervals, and *notes*, which are copies of the new events that explain outages. Time
+//! across a stall, a sleep or a jump of the clock was not observed, and is left unknown.
 
 use std::{
     sync::Arc,
@@ -27,9 +31,11 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const PAUSE_FACTOR: u32 = 100;
 /// Longest pause, since a busy computer stretches the duration of a sample at random.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
-/// Longest time between two samples that counts as observed. Members take over after a longer stall.
+/// Longest time between two samples that counts as observed. Members take over after a longer
+/// stall.
 const MAX_GAP: Duration = Duration::from_secs(5);
-/// Greatest difference between the advances of both clocks that is neither a sleep nor a jump.
+/// Greatest drift between the wall clock and the monotonic clock from one sample to the next. More
+/// means that the computer has slept, or that its clock was set.
 const MAX_DRIFT_MS: u64 = 1_000;
 
 /// Result of one look at the node.
@@ -44,6 +50,7 @@ struct Sample {
     present_members: usize,
     sightings: Vec<(Name, Sighting)>,
     notes: Vec<(Name, Note)>,
+    /// Newest event at the time of the sample; the next sample reads only later events.
     latest_event: Option<EventId>,
 }
 
@@ -62,8 +69,9 @@ pub(super) async fn run(base: Base, availability: Availability, mut names: watch
 
         let recorder = Arc::clone(&availability.recorder);
         let known_event = previous.as_ref().and_then(|sample| sample.latest_event);
-        let take = move |node: &Node| Sample::take(node, &recorder.lock(), known_event);
-        let Ok(mut sample) = base.requests.read(take).await else { return };
+        let request =
+            base.requests.read(move |node| Sample::take(node, &recorder.lock(), known_event));
+        let Ok(mut sample) = request.await else { return };
 
         availability.load(sample.cluster).await;
         availability.record(&mut sample, previous.as_ref());
@@ -78,11 +86,13 @@ impl Sample {
         let at = Instant::now();
         let wall = clock::wall();
 
-        // No member believes an observer, so its own records would only make its reports differ.
+        // Members do not pull records from an observer. If it kept records of its own, its reports
+        // would differ from theirs.
         let is_believed =
             node.members().any(|(member, role, _)| member == node.id() && role > Role::Observer);
         let sightings =
             if is_believed { node.sightings(|name| recorder.last_host(name)) } else { Vec::new() };
+
         let new_events =
             node.recent_events().rev().take_while(|event| Some(event.id()) != known_event);
 
@@ -101,7 +111,8 @@ impl Sample {
 
     /// Returns `true` if the computer has slept since `previous`, or its clock was set.
     fn has_jumped(&self, previous: &Self) -> bool {
-        let expected = previous.wall.0.saturating_add((self.at - previous.at).saturating_millis());
+        let elapsed_ms = (self.at - previous.at).saturating_millis();
+        let expected = previous.wall.0.saturating_add(elapsed_ms);
         self.wall.0.abs_diff(expected) > MAX_DRIFT_MS
     }
 }
@@ -112,6 +123,7 @@ impl Availability {
         if self.state.lock().cluster == Some(cluster) {
             return;
         }
+
         let folder = self.folder.clone();
         let history = spawn_blocking(move || files::load(&folder, cluster)).await;
 
@@ -128,30 +140,41 @@ impl Availability {
         let mut recorder = self.recorder.lock();
 
         let has_jumped = previous.is_some_and(|previous| sample.has_jumped(previous));
+        let has_gap = previous.is_none_or(|previous| sample.at - previous.at > MAX_GAP);
+        let has_new_member =
+            previous.is_some_and(|previous| previous.present_members < sample.present_members);
+
+        // After a jump the correction of the clock is stale, and an exchange measures it again.
         if has_jumped {
+            tracing::debug!("availability is unknown across a sleep or a jump of the clock");
             state.clock_offset_ms = 0;
         }
-        if has_jumped || previous.is_none_or(|previous| sample.at - previous.at > MAX_GAP) {
+        if has_jumped || has_gap {
             recorder.interrupt();
         }
-        if has_jumped || previous.is_some_and(|it| it.present_members < sample.present_members) {
+        if has_jumped || has_new_member {
             self.exchange_due.notify_one();
         }
 
         for (name, note) in sample.notes.drain(..) {
             state.history.note(&name, note);
         }
+
         let now = Wall(sample.wall.0.saturating_add_signed(state.clock_offset_ms));
         if !now.is_set() {
             return;
         }
 
-        // Members that pull the time behind the own clock may have booted in the past.
-        if state.clock_offset_ms > -MAX_DRIFT_MS.cast_signed()
-            && let Some(before) = previous.and_then(|previous| previous.recorded_at)
+        // If it is the members who moved the time back, they may have booted with clocks in the
+        // past, so the existing records keep their evidence.
+        let is_set_back_by_members = state.clock_offset_ms <= -MAX_DRIFT_MS.cast_signed();
+        if !is_set_back_by_members
+            && let Some(previous) = previous
+            && let Some(before) = previous.recorded_at
         {
             state.history.set_clock_back(before, now);
         }
+
         sample.recorded_at = Some(now);
         recorder.record(now, std::mem::take(&mut sample.sightings), &mut state.history);
     }
@@ -176,6 +199,7 @@ fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
         _ => return Vec::new(),
     };
 
+    // An aggregated event stands for the same event of further agents.
     let mut names = event.payload.repeats().map(|repeats| repeats.names).unwrap_or_default();
     names.push(name.clone());
     names.into_iter().map(|name| (name, Note { at, kind })).collect()

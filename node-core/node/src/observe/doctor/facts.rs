@@ -1,4 +1,8 @@
-//! Facts for the checks.
+//! The facts on which the checks of `covey doctor` are based, and helpers that the checks share.
+//!
+//! A node listens on two ports: one for the *lobby*, the network that any node may enter to join a
+//! cluster, and one for the *fabric*, the network of the members. A *join key* is an invite in the
+//! configuration, with which a node joins a cluster by itself.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -23,6 +27,7 @@ pub(crate) struct DoctorConfig {
 /// All facts for the checks.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct DoctorFacts<'a> {
+    /// Results of the probes of the network.
     pub(crate) evidence: &'a Evidence,
     pub(crate) views: &'a Views,
     /// Configuration of the node.
@@ -33,11 +38,17 @@ pub(crate) struct DoctorFacts<'a> {
 impl DoctorFacts<'_> {
     /// Returns the name of a node, or the start of its id.
     pub(super) fn name(&self, node: NodeId) -> String {
-        let member = self.views.nodes.iter().find(|row| row.id == node).map(|row| &row.name);
-        let nearby = || self.views.pairing.nearby.iter().find(|row| row.node == node);
-        let name = member.or_else(|| nearby().map(|row| &row.name));
-        let short = || node.to_string().chars().take(8).collect();
-        name.filter(|name| !name.is_empty()).map_or_else(short, |name| format!("“{name}”"))
+        let name = match self.views.nodes.iter().find(|member| member.id == node) {
+            Some(member) => Some(&member.name),
+            None => {
+                self.views.pairing.nearby.iter().find(|row| row.node == node).map(|row| &row.name)
+            }
+        };
+
+        match name {
+            Some(name) if !name.is_empty() => format!("“{name}”"),
+            _ => node.to_string().chars().take(8).collect(),
+        }
     }
 
     /// Reports the state of each discovery source, and of the join key.
@@ -50,25 +61,44 @@ impl DoctorFacts<'_> {
     /// Reports the nearby members of the join key's cluster, and their refusal of the key.
     fn join_key_report(&self) -> SourceReport {
         let pairing = &self.views.pairing;
+
+        // The key has no use once this node is in its cluster.
         let cluster = self.config.join_key.filter(|cluster| *cluster != self.views.status.cluster);
-        let hosts = || pairing.nearby.iter().filter(|near| Some(near.cluster) == cluster);
-        let request = pairing
-            .own_request
-            .as_ref()
-            .filter(|request| hosts().any(|host| host.node == request.node));
-        let error = request.and_then(|request| match request.phase {
-            OwnRequestPhase::Refused { reason } => Some(reason.to_string()),
-            OwnRequestPhase::Sent | OwnRequestPhase::Waiting | OwnRequestPhase::Unreachable => None,
-        });
-        let found = u32::try_from(hosts().count()).unwrap_or(u32::MAX);
-        let state = match (cluster, &error, found) {
-            (None, ..) => SourceState::Off,
-            (Some(_), Some(_), _) => SourceState::Failing,
-            (Some(_), None, 0) => SourceState::NoneFound,
-            (Some(_), None, _) => SourceState::Found,
+        let members: Vec<NodeId> = pairing
+            .nearby
+            .iter()
+            .filter(|neighbour| Some(neighbour.cluster) == cluster)
+            .map(|neighbour| neighbour.node)
+            .collect();
+
+        let error = match &pairing.own_request {
+            Some(request) if members.contains(&request.node) => match request.phase {
+                OwnRequestPhase::Refused { reason } => Some(reason.to_string()),
+                OwnRequestPhase::Sent | OwnRequestPhase::Waiting | OwnRequestPhase::Unreachable => {
+                    None
+                }
+            },
+            _ => None,
         };
-        let kind = SourceKind::JoinKey;
-        SourceReport { kind, target: String::new(), state, tried_ms_ago: None, found, error }
+
+        let state = if cluster.is_none() {
+            SourceState::Off
+        } else if error.is_some() {
+            SourceState::Failing
+        } else if members.is_empty() {
+            SourceState::NoneFound
+        } else {
+            SourceState::Found
+        };
+
+        SourceReport {
+            kind: SourceKind::JoinKey,
+            target: String::new(),
+            state,
+            tried_ms_ago: None,
+            found: u32::try_from(members.len()).unwrap_or(u32::MAX),
+            error,
+        }
     }
 
     /// Checks if `listen` excludes the address at which `peer` reaches this machine.
@@ -77,66 +107,75 @@ impl DoctorFacts<'_> {
     /// Returns `None` if this node listens there, as far as known.
     pub(super) fn excluded_address(&self, peer: IpAddr) -> Option<(String, IpAddr)> {
         let listen = &self.config.listen;
-        if !listen.is_empty() && !listen.iter().any(|local_ip| local_ip.is_ipv4() == peer.is_ipv4())
-        {
+        let listens_on_family =
+            listen.is_empty() || listen.iter().any(|ip| ip.is_ipv4() == peer.is_ipv4());
+        if !listens_on_family {
             return Some(match peer {
                 IpAddr::V4(_) => ("IPv4".to_owned(), Ipv4Addr::UNSPECIFIED.into()),
                 IpAddr::V6(_) => ("IPv6".to_owned(), Ipv6Addr::UNSPECIFIED.into()),
             });
         }
-        let local_ip = self
-            .machine
-            .sources
-            .get(&peer)
-            .copied()
-            .filter(|local_ip| !self.listens_on(*local_ip))?;
+
+        let local_ip = *self.machine.sources.get(&peer)?;
+        if self.listens_on(local_ip) {
+            return None;
+        }
+
         Some((local_ip.to_string(), local_ip))
     }
 
     /// Returns `true` if this node listens on `ip`, an address of this machine.
     pub(super) fn listens_on(&self, ip: IpAddr) -> bool {
-        let covers = |listen_ip: &IpAddr| {
-            *listen_ip == ip || listen_ip.is_unspecified() && listen_ip.is_ipv4() == ip.is_ipv4()
-        };
-        self.config.listen.is_empty() || self.config.listen.iter().any(covers)
+        if self.config.listen.is_empty() {
+            return true;
+        }
+
+        self.config.listen.iter().any(|listen_ip| {
+            let covers_family = listen_ip.is_unspecified() && listen_ip.is_ipv4() == ip.is_ipv4();
+            *listen_ip == ip || covers_family
+        })
     }
 
     /// Formats the ports of the lobby and the fabric: the bound ones, otherwise the configured
     /// ones.
     pub(super) fn ports(&self) -> String {
-        let ports =
-            self.evidence.ports.iter().map(|port| port.bound_port.unwrap_or(port.configured_port));
-        ports.map(|port| port.to_string()).collect::<Vec<_>>().join(" and ")
+        let mut numbers = Vec::new();
+        for port in &self.evidence.ports {
+            numbers.push(port.bound_port.unwrap_or(port.configured_port).to_string());
+        }
+        numbers.join(" and ")
     }
 
-    /// Formats the commands that open ports in this machine's firewall.
+    /// Formats the commands that open `ports`, such as "4700 and 4701", in this machine's firewall.
+    /// The text continues a sentence, and is empty if no firewall was detected.
     pub(super) fn firewall_commands(&self, protocol: &str, ports: &str) -> String {
-        let for_each_port = |command: &dyn Fn(&str) -> String| {
-            let commands: Vec<_> = ports.split(" and ").map(command).collect();
-            commands.join(" and ")
-        };
-        match self.machine.firewall {
-            Some(Firewall::Ufw) => {
-                format!(
-                    ": {}",
-                    for_each_port(&|port| format!("`sudo ufw allow {port}/{protocol}`"))
-                )
-            }
-            Some(Firewall::Windows) => {
-                let rule = "netsh advfirewall firewall add rule name=Covey dir=in action=allow";
-                let command = |port: &str| {
-                    format!("`{rule} profile=private protocol={protocol} localport={port}`")
-                };
-                let commands = for_each_port(&command);
+        let Some(firewall) = self.machine.firewall else { return String::new() };
+
+        let commands = ports
+            .split(" and ")
+            .map(|port| open_port_command(firewall, protocol, port))
+            .collect::<Vec<_>>()
+            .join(" and ");
+
+        match firewall {
+            Firewall::Ufw => format!(": {commands}"),
+            Firewall::Windows => {
                 format!(": mark the network as private, and run as administrator {commands}")
             }
-            Some(Firewall::Firewalld) => {
-                let command = |port: &str| {
-                    format!("`sudo firewall-cmd --permanent --add-port={port}/{protocol}`")
-                };
-                format!(": {}, then `sudo firewall-cmd --reload`", for_each_port(&command))
-            }
-            None => String::new(),
+            Firewall::Firewalld => format!(": {commands}, then `sudo firewall-cmd --reload`"),
+        }
+    }
+}
+
+fn open_port_command(firewall: Firewall, protocol: &str, port: &str) -> String {
+    match firewall {
+        Firewall::Ufw => format!("`sudo ufw allow {port}/{protocol}`"),
+        Firewall::Windows => {
+            let rule = "netsh advfirewall firewall add rule name=Covey dir=in action=allow";
+            format!("`{rule} profile=private protocol={protocol} localport={port}`")
+        }
+        Firewall::Firewalld => {
+            format!("`sudo firewall-cmd --permanent --add-port={port}/{protocol}`")
         }
     }
 }

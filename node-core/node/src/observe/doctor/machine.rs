@@ -1,4 +1,8 @@
-//! Evidence from the machine that needs no privileges: firewall and holders of ports.
+//! Collects evidence about this machine for `covey doctor`: its firewall, its routes, and the
+//! programs that hold the ports of Covey.
+//!
+//! Nothing here needs privileges. Most of it reads `/proc` and therefore works only on Linux; any
+//! evidence that cannot be read is left out.
 
 use std::{
     collections::BTreeMap,
@@ -42,14 +46,25 @@ pub(crate) fn collect_evidence(
     peers: &[IpAddr],
     cannot_receive: bool,
 ) -> MachineEvidence {
-    let taken_ports = ports
-        .iter()
-        .filter(|port| port.configured_port != 0 && port.bound_port != Some(port.configured_port));
-    let holders = taken_ports
-        .filter_map(|port| Some((port.configured_port, holder(TCP, port.configured_port)?)));
-    let holders = holders.collect();
+    let mut holders = Vec::new();
+    for report in ports {
+        // Port 0 asks for any free port, so it cannot be taken.
+        let port = report.configured_port;
+        let is_taken = port != 0 && report.bound_port != Some(port);
+        if is_taken && let Some(program) = holder(TCP, port) {
+            holders.push((port, program));
+        }
+    }
+
     let multicast_holder = if cannot_receive { holder(UDP, MULTICAST_PORT) } else { None };
-    let sources = peers.iter().filter_map(|peer| Some((*peer, source(*peer)?))).collect();
+
+    let mut sources = BTreeMap::new();
+    for &peer in peers {
+        if let Some(address) = source(peer) {
+            sources.insert(peer, address);
+        }
+    }
+
     MachineEvidence { firewall: firewall(), holders, multicast_holder, sources }
 }
 
@@ -63,6 +78,7 @@ fn source(peer: IpAddr) -> Option<IpAddr> {
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
+
     let socket = UdpSocket::bind((unspecified, 0)).ok()?;
     socket.connect((peer, PORT)).ok()?;
     Some(socket.local_addr().ok()?.ip())
@@ -87,12 +103,19 @@ const UDP: PortTables = PortTables { tables: ["/proc/net/udp", "/proc/net/udp6"]
 /// Returns `None` on systems other than Linux, where only a connection attempt could reveal a
 /// listener.
 pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
-    let PortTables { tables, state } = TCP;
     let tables: Vec<String> =
-        tables.into_iter().filter_map(|table| fs::read_to_string(table).ok()).collect();
-    let inode = |port: u16| tables.iter().find_map(|table| listener(table, port, state));
-    let inodes = ports.iter().filter_map(|port| Some((*port, inode(*port)?)));
-    (!tables.is_empty()).then(|| inodes.collect())
+        TCP.tables.into_iter().filter_map(|path| fs::read_to_string(path).ok()).collect();
+    if tables.is_empty() {
+        return None;
+    }
+
+    let mut inodes = BTreeMap::new();
+    for &port in ports {
+        if let Some(inode) = tables.iter().find_map(|table| listener(table, port, TCP.state)) {
+            inodes.insert(port, inode);
+        }
+    }
+    Some(inodes)
 }
 
 /// Detects the firewall by its configuration or runtime files; the rules are readable only by root.
@@ -100,43 +123,67 @@ fn firewall() -> Option<Firewall> {
     if cfg!(windows) {
         return Some(Firewall::Windows);
     }
+
     let ufw = fs::read_to_string("/etc/ufw/ufw.conf").unwrap_or_default();
     if ufw.lines().any(|line| line.trim().eq_ignore_ascii_case("enabled=yes")) {
         return Some(Firewall::Ufw);
     }
-    Path::new("/run/firewalld").exists().then_some(Firewall::Firewalld)
+
+    if Path::new("/run/firewalld").exists() {
+        return Some(Firewall::Firewalld);
+    }
+
+    None
 }
 
 /// Returns the program that holds a port, as `name (process 12)`. Works only on Linux; programs of
 /// other users are visible only to root.
 fn holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String> {
-    let find = |table| listener(&fs::read_to_string(table).ok()?, port, state);
-    let inode = tables.into_iter().find_map(find)?;
+    let inode = tables.into_iter().find_map(|path| {
+        let table = fs::read_to_string(path).ok()?;
+        listener(&table, port, state)
+    })?;
+
+    // The tables do not name the process, so search the open files of all processes for the socket.
     let socket = PathBuf::from(format!("socket:[{inode}]"));
     for process in fs::read_dir("/proc").ok()?.flatten() {
         let name = process.file_name();
-        let Some(pid) = name.to_str().filter(|name| name.bytes().all(|b| b.is_ascii_digit()))
-        else {
-            continue;
-        };
-        let Ok(files) = fs::read_dir(process.path().join("fd")) else { continue };
-        if files.flatten().any(|file| fs::read_link(file.path()).is_ok_and(|to| to == socket)) {
+        let Some(pid) = name.to_str() else { continue };
+
+        let is_process = pid.bytes().all(|byte| byte.is_ascii_digit());
+        if is_process && has_open_file(&process.path(), &socket) {
             let comm = fs::read_to_string(process.path().join("comm")).ok()?;
             return Some(format!("{} (process {pid})", comm.trim()));
         }
     }
+
     None
+}
+
+/// Returns `true` if the process with this folder in `/proc` has a descriptor for `target`.
+fn has_open_file(process: &Path, target: &Path) -> bool {
+    let Ok(descriptors) = fs::read_dir(process.join("fd")) else { return false };
+
+    descriptors.flatten().any(|entry| fs::read_link(entry.path()).is_ok_and(|link| link == target))
 }
 
 /// Returns the inode of the socket with this port and state.
 fn listener(table: &str, port: u16, listen_state: &str) -> Option<u64> {
-    let suffix = format!(":{port:04X}");
-    let is_listener = |line: &&str| {
-        let mut fields = line.split_whitespace().skip(1);
-        fields.next().is_some_and(|local| local.ends_with(&suffix))
-            && fields.nth(1).is_some_and(|state| state == listen_state)
-    };
-    table.lines().find(is_listener)?.split_whitespace().nth(9)?.parse().ok()
+    const INODE_COLUMN: usize = 9;
+
+    let port_suffix = format!(":{port:04X}");
+    for line in table.lines() {
+        let columns: Vec<&str> = line.split_whitespace().collect();
+        let [_slot, local_address, _remote_address, state, ..] = columns.as_slice() else {
+            continue;
+        };
+
+        if local_address.ends_with(&port_suffix) && *state == listen_state {
+            return columns.get(INODE_COLUMN)?.parse().ok();
+        }
+    }
+
+    None
 }
 
 #[cfg(test)]

@@ -1,28 +1,40 @@
 //! Checks of network paths: interfaces, multicast, firewalls and members.
+//!
+//! These checks of `covey doctor` follow the way to a connection: an interface must be up, nodes
+//! must *announce* themselves by multicast, and each side must reach the ports of the other. A
+//! check first sorts its observations into sentences, and then reports the most severe finding.
 
 use std::{collections::BTreeSet, net::IpAddr};
 
 use covey_net::{
     CheckFailure, MulticastCheck, MulticastFailure, PeerCheck, ProbeResult, SourceKind, SourceState,
 };
-use covey_node_logic::node::NodeState;
+use covey_node_logic::node::{NodeState, NodeView};
 use covey_types::NodeId;
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict, facts::port_usage};
+
+/// Advice that ends a fix for multicast.
+const WORKAROUND: &str =
+    "Connecting by address always works: add the computer by its address on the page Computers.";
 
 /// Checks for an active network interface.
 pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Interface;
     let (up, down): (Vec<_>, Vec<_>) =
         facts.evidence.interfaces.iter().partition(|address| address.up);
+
     if up.is_empty() {
-        let down_lines =
-            down.iter().map(|address| format!("{} is down or unplugged.", address.interface));
-        let mut evidence: Vec<_> = down_lines.collect();
+        // An interface appears once for each of its addresses.
+        let mut evidence: Vec<_> = down
+            .iter()
+            .map(|address| format!("{} is down or unplugged.", address.interface))
+            .collect();
         evidence.dedup();
         if evidence.is_empty() {
             evidence.push("No interface but loopback has an address.".to_owned());
         }
+
         return CheckView::new(kind, Verdict::Fail, "No network connection")
             .with_evidence(evidence)
             .with_fix(
@@ -30,51 +42,35 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
                  restart.",
             );
     }
-    let address_lines =
-        up.iter().map(|address| format!("{} has {}.", address.interface, address.ip));
+
+    let mut evidence: Vec<_> =
+        up.iter().map(|address| format!("{} has {}.", address.interface, address.ip)).collect();
+
+    // The witness is the router or link by which this node tells the loss of a member from the loss
+    // of its own network. A single node has no use for it.
     let status = &facts.views.status;
-    let witness = format!("Witness of a failover: {}.", status.witness.description());
-    CheckView::new(kind, Verdict::Ok, "Connected to a network")
-        .with_evidence(address_lines.chain((status.nodes_known > 1).then_some(witness)))
+    if status.nodes_known > 1 {
+        evidence.push(format!("Witness of a failover: {}.", status.witness.description()));
+    }
+
+    CheckView::new(kind, Verdict::Ok, "Connected to a network").with_evidence(evidence)
 }
 
 /// Checks multicast on every interface.
 pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Multicast;
     let Some(checks) = &facts.evidence.multicast else { return check_disabled_multicast(facts) };
-    let workaround = "Connecting by address always works: add the computer by its address on the \
-                     page Computers.";
+
     // One working address family is enough for an interface.
-    let passes = |check: &MulticastCheck| {
-        checks.iter().any(|candidate| candidate.interface == check.interface && candidate.received)
-    };
-    let (passing, blocked): (Vec<_>, Vec<_>) = checks.iter().partition(|check| passes(check));
+    let (passing, blocked): (Vec<_>, Vec<_>) = checks.iter().partition(|check| {
+        checks.iter().any(|other| other.interface == check.interface && other.received)
+    });
     if !blocked.is_empty() {
         let verdict = if passing.is_empty() { Verdict::Fail } else { Verdict::Warn };
-        let is_port_taken =
-            |check: &&MulticastCheck| check.receive_error == Some(MulticastFailure::PortTaken);
-        let (title, fix) = if blocked.iter().any(is_port_taken) {
-            let title = "Another program blocks the multicast port";
-            let fix = "Stop it, or let it share UDP port 5353; Covey retries automatically.";
-            (title, fix.to_owned())
-        } else if blocked.iter().any(|check| lacks_consent(check)) {
-            return report_missing_consent(verdict, &blocked, facts);
-        } else {
-            let commands = facts.firewall_commands("udp", "5353");
-            let groups: BTreeSet<_> = blocked.iter().map(|check| check.group).collect();
-            let groups: Vec<_> = groups.iter().map(IpAddr::to_string).collect();
-            let fix = format!(
-                "Let UDP port 5353 from and to {} pass this machine's firewall{commands}.",
-                groups.join(" and ")
-            );
-            ("Multicast is blocked on this machine", fix)
-        };
-        return CheckView::new(kind, verdict, title)
-            .with_evidence(
-                blocked.into_iter().map(|check| describe_multicast_failure(check, facts)),
-            )
-            .with_fix(format!("{fix} {workaround}"));
+        return report_blocked_multicast(verdict, &blocked, facts);
     }
+
+    // Multicast passes this machine, but the network may still drop it.
     let count = count_unannounced(facts);
     if count > 0 {
         return CheckView::new(kind, Verdict::Warn, "No multicast from other computers")
@@ -85,18 +81,55 @@ pub(super) fn multicast(facts: &DoctorFacts<'_>) -> CheckView {
             .with_fix(format!(
                 "Disable client isolation at the access point or switch, unless those computers \
                  have `mdns = false`, leave an address family out of `listen`, or are on another \
-                 network. {workaround}"
+                 network. {WORKAROUND}"
             ));
     }
+
     if checks.is_empty() {
         return CheckView::new(kind, Verdict::Unknown, "Multicast was not checked")
             .with_evidence(["No interface is up.".to_owned()]);
     }
+
     let evidence = passing
         .iter()
         .filter(|check| check.received)
         .map(|check| format!("{} ({}): test message received.", check.interface, check.ip));
     CheckView::new(kind, Verdict::Ok, "Multicast works").with_evidence(evidence)
+}
+
+/// Reports the interfaces on which multicast fails, with the fix for the most specific cause.
+fn report_blocked_multicast(
+    verdict: Verdict,
+    blocked: &[&MulticastCheck],
+    facts: &DoctorFacts<'_>,
+) -> CheckView {
+    let kind = CheckKind::Multicast;
+    let evidence = blocked.iter().map(|check| describe_multicast_failure(check, facts));
+
+    if blocked.iter().any(|check| check.receive_error == Some(MulticastFailure::PortTaken)) {
+        let fix = "Stop it, or let it share UDP port 5353; Covey retries automatically.";
+        return CheckView::new(kind, verdict, "Another program blocks the multicast port")
+            .with_evidence(evidence)
+            .with_fix(format!("{fix} {WORKAROUND}"));
+    }
+
+    if blocked.iter().any(|check| lacks_consent(check)) {
+        let fix = "Allow Covey in System Settings, under Privacy & Security, Local Network, and \
+                   start it again. If it is not listed there, run `covey node` in Terminal, which \
+                   needs no consent.";
+        return CheckView::new(kind, verdict, "macOS may keep Covey from the local network")
+            .with_evidence(evidence)
+            .with_fix(fix);
+    }
+
+    let addresses: BTreeSet<_> = blocked.iter().map(|check| check.group).collect();
+    let groups = addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(" and ");
+    let commands = facts.firewall_commands("udp", "5353");
+    let fix =
+        format!("Let UDP port 5353 from and to {groups} pass this machine's firewall{commands}.");
+    CheckView::new(kind, verdict, "Multicast is blocked on this machine")
+        .with_evidence(evidence)
+        .with_fix(format!("{fix} {WORKAROUND}"))
 }
 
 /// Returns `true` for the error of a program that macOS keeps from the local network (Apple,
@@ -108,30 +141,20 @@ fn lacks_consent(check: &MulticastCheck) -> bool {
     check.group.is_ipv4() && check.send_error.as_deref() == Some(ERROR)
 }
 
-fn report_missing_consent(
-    verdict: Verdict,
-    blocked: &[&MulticastCheck],
-    facts: &DoctorFacts<'_>,
-) -> CheckView {
-    CheckView::new(CheckKind::Multicast, verdict, "macOS may keep Covey from the local network")
-        .with_evidence(blocked.iter().map(|check| describe_multicast_failure(check, facts)))
-        .with_fix(
-            "Allow Covey in System Settings, under Privacy & Security, Local Network, and start \
-             it again. If it is not listed there, run `covey node` in Terminal, which needs no \
-             consent.",
-        )
-}
-
 /// Returns the number of reachable nodes on other machines if no node was announced by multicast.
 fn count_unannounced(facts: &DoctorFacts<'_>) -> usize {
     let peers = &facts.evidence.peers;
     if peers.iter().any(|peer| peer.announced.is_some()) {
         return 0;
     }
-    let remote_peers = peers.iter().filter(|peer| is_remote(peer) && peer.result.is_ok());
-    // This node asks for announcements only where others can reach it.
-    let listens_for = |ip: IpAddr| facts.excluded_address(ip).is_none();
-    remote_peers.filter(|peer| peer.address.is_some_and(listens_for)).count()
+
+    // Nodes at excluded addresses do not count, because this node asks for announcements only where
+    // it listens.
+    peers
+        .iter()
+        .filter(|peer| is_remote(peer) && peer.result.is_ok())
+        .filter(|peer| peer.address.is_some_and(|ip| facts.excluded_address(ip).is_none()))
+        .count()
 }
 
 /// Checks a node with multicast disabled. That is a fault only if no configured address or DNS name
@@ -142,12 +165,14 @@ fn check_disabled_multicast(facts: &DoctorFacts<'_>) -> CheckView {
             && source.state != SourceState::Failing
     });
     let verdict = if has_configured_peers { Verdict::Unknown } else { Verdict::Warn };
+
     let evidence = "The settings say `mdns = false`, or Covey runs with `--no-mdns`.";
     let check = CheckView::new(CheckKind::Multicast, verdict, "Multicast is off")
         .with_evidence([evidence.to_owned()]);
     if has_configured_peers {
         return check;
     }
+
     check.with_fix(
         "Start Covey without `mdns = false` in covey.toml and without `--no-mdns`, or name a \
          computer under `peers` or `dns`.",
@@ -168,6 +193,7 @@ fn describe_multicast_failure(check: &MulticastCheck, facts: &DoctorFacts<'_>) -
         (None, Some(error)) => format!("nothing could be sent to {group}: {error}"),
         (None, None) => format!("the test message to {group} was not received"),
     };
+
     format!("{interface} ({ip}): {reason}.")
 }
 
@@ -181,9 +207,12 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
     let mut blocked_lines = Vec::new();
     let mut open_lines = Vec::new();
     let mut unchecked_lines = Vec::new();
+
     for peer in facts.evidence.peers.iter().filter(|peer| is_remote(peer)) {
         let Ok(answer) = &peer.result else { continue };
         let name = facts.name(peer.node);
+
+        // A port on which this node does not listen says nothing about the firewall.
         if let Some((network, ip)) = peer.address.and_then(|ip| facts.excluded_address(ip)) {
             unchecked_lines.push(format!(
                 "{name} is connected by {network}, where this computer does not listen: add `{ip}` \
@@ -191,30 +220,19 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
             ));
             continue;
         }
+
         let Some((lobby, fabric)) = answer.reached else {
             unchecked_lines.push(format!("{name} responds, but did not check the ports."));
             continue;
         };
-        let mut peer_lines = Vec::new();
-        for (port, probe) in facts.evidence.ports.iter().zip([lobby, fabric]) {
-            let number = port.bound_port.unwrap_or(port.configured_port);
-            let usage = port_usage(port.network);
-            match probe {
-                ProbeResult::Open => {}
-                ProbeResult::Refused => {
-                    peer_lines.push(format!("{name} was refused at TCP port {number} ({usage})."));
-                }
-                ProbeResult::Silent => {
-                    peer_lines
-                        .push(format!("{name} got no answer from TCP port {number} ({usage})."));
-                }
-            }
-        }
+
+        let peer_lines = describe_blocked_ports(facts, &name, [lobby, fabric]);
         if peer_lines.is_empty() {
             open_lines.push(format!("{name} reached both ports of this machine."));
         }
         blocked_lines.extend(peer_lines);
     }
+
     if !blocked_lines.is_empty() {
         let ports = facts.ports();
         let verdict = if open_lines.is_empty() { Verdict::Fail } else { Verdict::Warn };
@@ -226,18 +244,37 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
                  firewall of the other machine."
             ));
     }
+
     if open_lines.is_empty() {
         if unchecked_lines.is_empty() {
             unchecked_lines.push("No other computer could test them over the network.".to_owned());
         }
-        return CheckView::new(
-            kind,
-            Verdict::Unknown,
-            "The ports of this computer were not checked",
-        )
-        .with_evidence(unchecked_lines);
+        let title = "The ports of this computer were not checked";
+        return CheckView::new(kind, Verdict::Unknown, title).with_evidence(unchecked_lines);
     }
+
     CheckView::new(kind, Verdict::Ok, "Other computers reach this one").with_evidence(open_lines)
+}
+
+/// Returns a sentence for each port of this machine that the node `name` could not reach.
+fn describe_blocked_ports(
+    facts: &DoctorFacts<'_>,
+    name: &str,
+    probes: [ProbeResult; 2],
+) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (port, probe) in facts.evidence.ports.iter().zip(probes) {
+        let failure = match probe {
+            ProbeResult::Open => continue,
+            ProbeResult::Refused => "was refused at",
+            ProbeResult::Silent => "got no answer from",
+        };
+
+        let number = port.bound_port.unwrap_or(port.configured_port);
+        let usage = port_usage(port.network);
+        lines.push(format!("{name} {failure} TCP port {number} ({usage})."));
+    }
+    lines
 }
 
 /// Checks for nodes that are announced but unreachable.
@@ -246,6 +283,7 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
     let mut unreachable_lines = Vec::new();
     let mut unchecked_lines = Vec::new();
     let mut reachable_count = 0;
+
     for peer in &facts.evidence.peers {
         let failure = match &peer.result {
             Ok(_) => {
@@ -257,6 +295,7 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
             // Reported by the version check.
             Err(CheckFailure::Version) => continue,
         };
+
         // Without an announcement the node is currently offline.
         let Some(announced_ip) = peer.announced else { continue };
         let announcement =
@@ -267,6 +306,7 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
             unchecked_lines.push(format!("{announcement}, and was not checked there yet."));
         }
     }
+
     if !unreachable_lines.is_empty() {
         let verdict = if reachable_count == 0 { Verdict::Fail } else { Verdict::Warn };
         return CheckView::new(kind, verdict, "Some computers are found but unreachable")
@@ -276,10 +316,12 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
                  this check names there.",
             );
     }
+
     if !unchecked_lines.is_empty() {
         let title = "Some computers are found but not checked yet";
         return CheckView::new(kind, Verdict::Unknown, title).with_evidence(unchecked_lines);
     }
+
     match reachable_count {
         0 => CheckView::new(kind, Verdict::Unknown, "No other computers found")
             .with_evidence(["No computer is announced, and none responds.".to_owned()]),
@@ -298,10 +340,7 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, Verdict::Unknown, "This cluster has no other members")
             .with_evidence(["There are no connections to check.".to_owned()]);
     }
-    let any_check = |node: NodeId, condition: fn(&PeerCheck) -> bool| {
-        facts.evidence.peers.iter().any(|peer| peer.node == node && condition(peer))
-    };
-    let responds = |node| any_check(node, |peer| peer.result.is_ok());
+
     let mut blocked_lines = Vec::new();
     let mut offline_lines = Vec::new();
     let mut connected_count = 0;
@@ -312,28 +351,16 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
             // A graceful leave or an announced sleep is not a fault.
             NodeState::Left | NodeState::Sleeping => {}
             NodeState::Resuming => offline_lines.push(format!("{name} is syncing after sleep.")),
-            NodeState::Suspect | NodeState::Down | NodeState::Unseen if responds(row.id) => {
-                blocked_lines
-                    .push(format!("{name} responds, but its port for members is unreachable."));
-            }
-            NodeState::Suspect | NodeState::Down | NodeState::Unseen
-                if any_check(row.id, PeerCheck::was_asked_as_announced) =>
-            {
-                blocked_lines.push(format!("{name} is announced, but unreachable."));
-            }
-            NodeState::Suspect | NodeState::Down | NodeState::Unseen
-                if any_check(row.id, |peer| peer.announced.is_some()) =>
-            {
-                offline_lines
-                    .push(format!("{name} is announced at an address that was not checked yet."));
-            }
-            NodeState::Suspect => offline_lines.push(format!("{name} does not respond.")),
-            NodeState::Down => offline_lines.push(format!("{name} is offline.")),
-            NodeState::Unseen => {
-                offline_lines.push(format!("{name} has not connected since Covey started here."));
+            NodeState::Suspect | NodeState::Down | NodeState::Unseen => {
+                if let Some(blockage) = describe_blockage(facts, row.id) {
+                    blocked_lines.push(format!("{name} {blockage}."));
+                } else {
+                    offline_lines.push(format!("{name} {}.", describe_absence(facts, row)));
+                }
             }
         }
     }
+
     if !blocked_lines.is_empty() {
         return CheckView::new(kind, Verdict::Fail, "A member is online but unreachable")
             .with_evidence(blocked_lines.into_iter().chain(offline_lines))
@@ -342,6 +369,7 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
                  one that this check names there.",
             );
     }
+
     if !offline_lines.is_empty() {
         return CheckView::new(kind, Verdict::Warn, "Some members are offline")
             .with_evidence(offline_lines)
@@ -350,6 +378,34 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
                  it on the page Computers.",
             );
     }
+
     CheckView::new(kind, Verdict::Ok, "All members are connected")
         .with_evidence([format!("{connected_count} of {} other members are online.", others.len())])
+}
+
+/// Describes the sign that a disconnected member is online; `None` without such a sign.
+fn describe_blockage(facts: &DoctorFacts<'_>, member: NodeId) -> Option<&'static str> {
+    let peers = &facts.evidence.peers;
+
+    if peers.iter().any(|peer| peer.node == member && peer.result.is_ok()) {
+        Some("responds, but its port for members is unreachable")
+    } else if peers.iter().any(|peer| peer.node == member && peer.was_asked_as_announced()) {
+        Some("is announced, but unreachable")
+    } else {
+        None
+    }
+}
+
+/// Describes a disconnected member that is not known to be online.
+fn describe_absence(facts: &DoctorFacts<'_>, member: &NodeView) -> &'static str {
+    let peers = &facts.evidence.peers;
+    if peers.iter().any(|peer| peer.node == member.id && peer.announced.is_some()) {
+        return "is announced at an address that was not checked yet";
+    }
+
+    match member.state {
+        NodeState::Suspect => "does not respond",
+        NodeState::Unseen => "has not connected since Covey started here",
+        _ => "is offline",
+    }
 }

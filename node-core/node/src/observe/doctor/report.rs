@@ -1,4 +1,4 @@
-//! Report of the diagnosis.
+//! Report of the network diagnosis, as `covey doctor` and the panel show it.
 
 use covey_net::SourceReport;
 use serde::{Deserialize, Serialize};
@@ -11,6 +11,7 @@ pub struct DoctorReport {
     pub verdict: Verdict,
     /// Checks in the order in which a person would work through them.
     pub checks: Vec<CheckView>,
+    /// State of each way in which this node looks for other nodes.
     pub sources: Vec<SourceReport>,
 }
 

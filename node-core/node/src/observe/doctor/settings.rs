@@ -1,27 +1,17 @@
-//! Checks of the settings.
+//! Checks of `covey doctor` for the configuration of this node: its ports, invalid settings, and
+//! its discovery sources. A *source* is one way of finding other nodes, such as multicast, a
+//! configured address, or a folder that the nodes of one machine share.
 
-use covey_net::{InterfaceAddress, Network, SourceKind, SourceReport, SourceState};
+use covey_net::{Network, SourceKind, SourceReport, SourceState};
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict, facts::port_usage};
 
 /// Checks the bound ports against the configured ones.
 pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
-    let kind = CheckKind::Port;
-    let up = facts.evidence.interfaces.iter().filter(|address| address.up);
-    let (listened, excluded): (Vec<_>, Vec<_>) =
-        up.partition(|address| facts.listens_on(address.ip));
-    if listened.is_empty() && !excluded.is_empty() {
-        let title = "Covey accepts no connections from the network";
-        let describe = |address: &InterfaceAddress| {
-            format!("{} has {}, which `listen` leaves out.", address.interface, address.ip)
-        };
-        return CheckView::new(kind, Verdict::Fail, title)
-            .with_evidence(excluded.into_iter().map(describe))
-            .with_fix(
-                "Start Covey without `listen` in covey.toml and without `--listen`, or with an \
-                 address of this machine.",
-            );
+    if let Some(failure) = check_listen_addresses(facts) {
+        return failure;
     }
+
     let mut verdict = Verdict::Ok;
     let mut evidence = Vec::new();
     let mut fix = None;
@@ -37,21 +27,23 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             );
             continue;
         };
+
         if port.configured_port == 0 || port.configured_port == bound_port {
             evidence.push(format!("Covey uses port {bound_port} {usage}."));
             continue;
         }
+
         verdict = verdict.max(Verdict::Warn);
-        let holder = facts
-            .machine
-            .holders
-            .iter()
-            .find(|(taken_port, _)| *taken_port == port.configured_port);
-        let by = holder.map_or_else(String::new, |(_, holder)| format!(" by {holder}"));
         let configured_port = port.configured_port;
+        let by = match facts.machine.holders.iter().find(|(taken, _)| *taken == configured_port) {
+            Some((_, program)) => format!(" by {program}"),
+            None => String::new(),
+        };
         evidence.push(format!(
             "Port {configured_port} is taken{by}, so Covey uses port {bound_port} {usage}."
         ));
+
+        // A check has only one fix, and the fix for a missing port takes precedence.
         let key = match port.network {
             Network::Lobby => "lobby_port",
             Network::Fabric => "fabric_port",
@@ -64,25 +56,45 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             )
         });
     }
+
     let title = match verdict {
         Verdict::Unknown | Verdict::Ok => "Covey uses its configured ports",
         Verdict::Warn => "Another program uses a port of Covey",
         Verdict::Fail => "Covey lacks a port",
     };
-    let check = CheckView::new(kind, verdict, title).with_evidence(evidence);
+    let check = CheckView::new(CheckKind::Port, verdict, title).with_evidence(evidence);
     match fix {
         Some(fix) => check.with_fix(fix),
         None => check,
     }
 }
 
+/// Returns a failed check if `listen` excludes every address of the active interfaces.
+fn check_listen_addresses(facts: &DoctorFacts<'_>) -> Option<CheckView> {
+    let active: Vec<_> = facts.evidence.interfaces.iter().filter(|address| address.up).collect();
+    if active.is_empty() || active.iter().any(|address| facts.listens_on(address.ip)) {
+        return None;
+    }
+
+    let title = "Covey accepts no connections from the network";
+    let evidence = active.iter().map(|address| {
+        format!("{} has {}, which `listen` leaves out.", address.interface, address.ip)
+    });
+    let fix = "Start Covey without `listen` in covey.toml and without `--listen`, or with an \
+               address of this machine.";
+    Some(
+        CheckView::new(CheckKind::Port, Verdict::Fail, title).with_evidence(evidence).with_fix(fix),
+    )
+}
+
 /// Checks for settings that were ignored.
 pub(super) fn settings(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Settings;
-    let unusable: Vec<_> = facts.config.unusable.iter().collect();
+    let unusable = &facts.config.unusable;
     if unusable.is_empty() {
         return CheckView::new(kind, Verdict::Ok, "The settings are valid");
     }
+
     let evidence = unusable
         .iter()
         .map(|setting| format!("`{}` was left out: {}.", setting.key, setting.reason));
@@ -95,18 +107,10 @@ pub(super) fn settings(facts: &DoctorFacts<'_>) -> CheckView {
 pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Source;
     let sources = &facts.evidence.sources;
-    let describe_failures = |kinds: &[SourceKind]| {
-        let failing_sources = sources.iter().filter(|source| source.state == SourceState::Failing);
-        let of_kind = failing_sources.filter(|source| kinds.contains(&source.kind));
-        let describe = |source: &SourceReport| {
-            let error = source.error.as_deref().unwrap_or("it does not work");
-            format!("{}: {error}.", source.target)
-        };
-        of_kind.map(describe).collect::<Vec<_>>()
-    };
-    let address_failures = describe_failures(&[SourceKind::Address, SourceKind::Dns]);
-    let folder_failures = describe_failures(&[SourceKind::SameMachine]);
+    let address_failures = describe_failures(sources, &[SourceKind::Address, SourceKind::Dns]);
+    let folder_failures = describe_failures(sources, &[SourceKind::SameMachine]);
     let has_found_node = sources.iter().any(|source| source.state == SourceState::Found);
+
     if !address_failures.is_empty() {
         let verdict = if has_found_node { Verdict::Warn } else { Verdict::Fail };
         return CheckView::new(kind, verdict, "Some configured addresses do not respond")
@@ -117,6 +121,7 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
                  Covey here.",
             );
     }
+
     if !folder_failures.is_empty() {
         let title = "Other instances on this computer cannot be found";
         return CheckView::new(kind, Verdict::Warn, title).with_evidence(folder_failures).with_fix(
@@ -125,9 +130,11 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
              time.",
         );
     }
-    let is_searching =
-        |state: SourceState| !matches!(state, SourceState::Off | SourceState::Failing);
-    if !sources.iter().any(|source| is_searching(source.state)) {
+
+    let is_searching = sources
+        .iter()
+        .any(|source| !matches!(source.state, SourceState::Off | SourceState::Failing));
+    if !is_searching {
         return CheckView::new(kind, Verdict::Fail, "Discovery is off")
             .with_evidence(["Every discovery source is off.".to_owned()])
             .with_fix(
@@ -135,9 +142,22 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
                  computer under `peers` or `dns`.",
             );
     }
+
     let finding_count = sources.iter().filter(|source| source.found > 0).count();
     CheckView::new(kind, Verdict::Ok, "Discovery is on").with_evidence([format!(
         "{finding_count} of {} discovery sources find a computer.",
         sources.len()
     )])
+}
+
+/// Returns a sentence for each failing source of the given `kinds`.
+fn describe_failures(sources: &[SourceReport], kinds: &[SourceKind]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for source in sources {
+        if source.state == SourceState::Failing && kinds.contains(&source.kind) {
+            let error = source.error.as_deref().unwrap_or("it does not work");
+            lines.push(format!("{}: {error}.", source.target));
+        }
+    }
+    lines
 }

@@ -1,4 +1,8 @@
-//! Sentences of events.
+//! The sentence for each kind of event.
+//!
+//! `describe_event` is one table, grouped by topic, and has no catch-all arm so that every new kind
+//! of event needs a sentence. `sentence!` joins text with references to nodes, agents and times,
+//! which the client renders. The *origin* of an event is the node that recorded it.
 
 use covey_types::{
     Name, NodeId,
@@ -27,6 +31,7 @@ use super::{
 pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
     let Repeats { times, since, names } = event.payload.repeats()?;
     let span = duration(event.stamp.wall.0.saturating_sub(since.0));
+
     Some(match (times, names.len()) {
         (1, _) => format!("{span} earlier"),
         (_, 0) => format!("{times} times in {span}"),
@@ -37,7 +42,9 @@ pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
 /// Describes one occurrence of an event. The body of an application event is left to the client.
 pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
     let origin = &event.origin;
+
     match event.payload.base_kind() {
+        // Nodes and membership.
         EventKind::NodeStarted { version } => {
             sentence![origin, format!(" started, version {version}")]
         }
@@ -109,6 +116,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, " could not bring ", agent(name), ": the name is in use"]
         }
 
+        // Life cycle of agents.
         EventKind::AgentStartRequested { name } => sentence![origin, " started ", agent(name)],
         EventKind::AgentStopRequested { name } => sentence![origin, " stopped ", agent(name)],
         EventKind::AgentRestartRequested { name } => sentence![origin, " restarted ", agent(name)],
@@ -174,6 +182,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" {verb} the circuit breaker of "), agent(name)]
         }
 
+        // Data folders of agents.
         EventKind::DataRestored { name, node, age_ms } => {
             let data = format!(" with its data as of {} earlier", duration(*age_ms));
             sentence![agent(name), " continues on ", origin, data, ", from a snapshot of ", node]
@@ -212,6 +221,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, " let ", agent(name), " continue without the data on ", node]
         }
 
+        // Placement and namespaces.
         EventKind::NodeCordoned { node, cordoned: true } => {
             sentence![origin, " closed ", node, " to new agents"]
         }
@@ -250,6 +260,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" removed all names and agents of {namespace}")]
         }
 
+        // Settings, secrets and access.
         EventKind::SettingChanged { key, layer, node, old, new, .. } => {
             let change = match new {
                 Some(new) => format!(" set {key} to {new}"),
@@ -307,6 +318,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" reset the rate limit of {operation}{actor}")]
         }
 
+        // Recovery, and gaps in the events.
         EventKind::StoreQuarantined { path } => sentence![
             origin,
             format!(" set a damaged store aside as {path}; other computers restore it")
@@ -324,6 +336,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence!["Omitted ", describe_omitted("change", name.as_ref(), *count)]
         }
 
+        // Coordination: leases, barriers, counters, variables and decisions.
         EventKind::LeaseGranted { lock, holder, token } if lock.kind == LockKind::Election => {
             sentence![session_on_node(holder), format!(" leads {} in term {token}", lock.name)]
         }
@@ -389,6 +402,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![format!("Decision on {question} reopened"), old_value_suffix(Some(answer))]
         }
 
+        // Credits and auctions.
         EventKind::CreditsIssued { to, amount } => {
             sentence![account(to), " received ", count_noun(amount.get(), "credit")]
         }
@@ -421,6 +435,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence!["Auction ", Auction(*auction), cancel_text, detail(reason.as_str())]
         }
 
+        // Sessions, and questions to people.
         EventKind::SessionStarted { session, participants, subject, .. } => {
             let count = count_noun(*participants, "participant");
             let start_text = format!(" started with {count}");
@@ -451,6 +466,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![format!("Question {question} {outcome}"), detail(answer)]
         }
 
+        // Schedules and workflows.
         EventKind::ScheduleFailed { schedule, planned, task, reason } => {
             let task = task.map(|task| format!(" (task {task})")).unwrap_or_default();
             let run = sentence!["Schedule ", Schedule(schedule.clone()), ": the run of ", planned];
@@ -465,6 +481,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![format!("Workflow {workflow} failed"), detail(reason.as_str())]
         }
 
+        // Problems.
         EventKind::ProblemOpened { text, .. } | EventKind::ProblemEnded { text, .. } => {
             sentence![text.as_str().to_owned()]
         }
@@ -475,6 +492,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, format!(" no longer dismisses “{}”", text.as_str())]
         }
 
+        // Events of applications and of later versions.
         EventKind::Reported(app_event) => {
             let source = app_event.source.as_ref().map(|name| sentence![program(name), ": "]);
             sentence![source.unwrap_or_default(), app_event.kind.as_str()]
@@ -485,7 +503,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
     }
 }
 
-/// Names a secret. One that Covey made for a setting has a random name, which tells nobody anything.
+/// Names a secret. A secret that Covey created for a setting has a random name, so it is described
+/// by its purpose instead.
 fn secret(name: &SecretName) -> String {
     match name.as_str().split_once("/CREDENTIAL_") {
         Some(("alerts.notify", _)) => "a private address for notifications".to_owned(),
@@ -496,27 +515,34 @@ fn secret(name: &SecretName) -> String {
 
 /// Names an agent or a job.
 fn program(name: &Name) -> Sentence {
-    name.job().map_or_else(|| sentence![agent(name)], |job| sentence![format!("Job {job}")])
+    match name.job() {
+        Some(job) => sentence![format!("Job {job}")],
+        None => sentence![agent(name)],
+    }
 }
 
 /// Describes a move. The cause precedes the agent, so that a client can put several agents behind
 /// one cause.
 fn agent_moved(name: &Name, from: &NodeId, to: &NodeId, cause: MoveCause) -> Sentence {
-    let after = |cause: &str| sentence![from, cause, "; ", agent(name), " moved to ", to];
-    let between = || sentence![agent(name), " moved from ", from, " to ", to];
-    match cause {
-        MoveCause::Lost => after(" was lost"),
-        MoveCause::Unreachable => after(" was out of reach"),
-        MoveCause::Sleep => after(" went to sleep"),
-        MoveCause::Shutdown => after(" shut down"),
-        MoveCause::LeftHome => after(" left home"),
-        MoveCause::LeftCluster => after(" left the cluster"),
-        MoveCause::Drain => after(" handed over its agents"),
-        MoveCause::Requested => sentence!["On request, ", between()],
-        MoveCause::Rebalance => sentence!["To spread the load, ", between()],
-        MoveCause::Return => sentence![to, " is back; ", agent(name), " returned from ", from],
-        MoveCause::Placement => between(),
-    }
+    let plain_move = sentence![agent(name), " moved from ", from, " to ", to];
+
+    let fate_of_old_host = match cause {
+        MoveCause::Placement => return plain_move,
+        MoveCause::Requested => return sentence!["On request, ", plain_move],
+        MoveCause::Rebalance => return sentence!["To spread the load, ", plain_move],
+        MoveCause::Return => {
+            return sentence![to, " is back; ", agent(name), " returned from ", from];
+        }
+        MoveCause::Lost => " was lost",
+        MoveCause::Unreachable => " was out of reach",
+        MoveCause::Sleep => " went to sleep",
+        MoveCause::Shutdown => " shut down",
+        MoveCause::LeftHome => " left home",
+        MoveCause::LeftCluster => " left the cluster",
+        MoveCause::Drain => " handed over its agents",
+    };
+
+    sentence![from, fate_of_old_host, "; ", agent(name), " moved to ", to]
 }
 
 /// Describes the downtime of a move, with tenths below ten seconds; empty if it is unknown.
@@ -532,14 +558,14 @@ fn describe_downtime(downtime_ms: Option<u64>) -> String {
 
 /// Describes the cause of an exit and its consequence.
 fn agent_exited(name: &Name, node: &NodeId, reason: &ExitReason, next: AgentPhase) -> Sentence {
-    // The text may hold a remedy after a semicolon. The remedy is cut off here, and shown on the
-    // agent's page.
-    let cause = |text: &str| detail(text.split_once("; ").map_or(text, |(cause, _)| cause));
     if let ExitReason::CannotRun { error } = reason {
-        return sentence![agent(name), " cannot run on ", node, cause(error)];
+        return sentence![agent(name), " cannot run on ", node, detail(without_remedy(error))];
     }
-    let cause =
-        if *reason == ExitReason::Stopped { String::new() } else { cause(&reason.to_string()) };
+
+    let cause = match reason {
+        ExitReason::Stopped => String::new(),
+        _ => detail(without_remedy(&reason.to_string())),
+    };
     let consequence = match next {
         AgentPhase::Starting => ", restarting",
         AgentPhase::Running => ", running again",
@@ -548,7 +574,17 @@ fn agent_exited(name: &Name, node: &NodeId, reason: &ExitReason, next: AgentPhas
         AgentPhase::Failed => ", restart limit reached",
         AgentPhase::Migrating | AgentPhase::Arriving | AgentPhase::Stopping => "",
     };
+
     sentence![agent(name), " stopped on ", node, cause, consequence]
+}
+
+/// Cuts off the remedy that may follow a cause after a semicolon. The agent's page shows the
+/// remedy.
+fn without_remedy(text: &str) -> &str {
+    match text.split_once("; ") {
+        Some((cause, _remedy)) => cause,
+        None => text,
+    }
 }
 
 /// Describes the start or the end of a lease. Leases of agents and names are held by the node.
@@ -562,6 +598,7 @@ fn lease(holder: &LeaseHolder, verb: &str, lock: &LockKey, token: u64) -> Senten
             sentence![session_on_node(holder), format!(" {verb} {lock}")]
         }
     };
+
     sentence![change, format!(", token {token}")]
 }
 
@@ -597,7 +634,10 @@ fn describe_omitted(noun: &str, name: Option<&Name>, count: Option<u64>) -> Stri
 
 /// Formats the value that a change replaced.
 fn old_value_suffix(value: Option<&Excerpt>) -> String {
-    value.map_or_else(|| " (new)".to_owned(), |value| format!(" (was {})", value.as_str()))
+    match value {
+        Some(value) => format!(" (was {})", value.as_str()),
+        None => " (new)".to_owned(),
+    }
 }
 
 /// Puts a colon before `text`, unless it is empty.

@@ -34,9 +34,10 @@ impl PeerQuery for ClockQuery {
 /// `rotation` rotates the selection of the peers that are queried.
 pub(super) async fn offset(rpc: &NodeRpc, rotation: usize) -> Option<i64> {
     let peers = rpc.peers();
-    let selected_peers =
-        peers.iter().cycle().skip(rotation).take(MAX_PARALLEL_QUERIES.min(peers.len()));
-    let queries = selected_peers.map(|peer| measure_offset(rpc, *peer));
+    let count = peers.len().min(MAX_PARALLEL_QUERIES);
+    let queries =
+        peers.iter().cycle().skip(rotation).take(count).map(|peer| measure_offset(rpc, *peer));
+
     let mut offsets: Vec<i64> = join_all(queries).await.into_iter().flatten().collect();
     median(&mut offsets)
 }
@@ -48,19 +49,24 @@ async fn measure_offset(rpc: &NodeRpc, peer: NodeId) -> Option<i64> {
     Some(offset_of(peer_time, sent_at, started_at.elapsed()))
 }
 
+/// Returns by how many milliseconds the clock of a peer is ahead, assuming that the peer read its
+/// clock halfway through the round trip.
 fn offset_of(peer_time: Wall, sent_at: Wall, round_trip: Duration) -> i64 {
-    let half = i64::try_from(round_trip.as_millis() / 2).unwrap_or(i64::MAX);
-    peer_time.0.cast_signed().saturating_sub(sent_at.0.cast_signed()).saturating_sub(half)
+    let one_way_ms = i64::try_from(round_trip.as_millis() / 2).unwrap_or(i64::MAX);
+    let difference_ms = peer_time.0.cast_signed().saturating_sub(sent_at.0.cast_signed());
+    difference_ms.saturating_sub(one_way_ms)
 }
 
 /// Returns the median. Of two middle values, the one nearer zero is chosen, since either may be
 /// wrong.
 fn median(offsets: &mut [i64]) -> Option<i64> {
     offsets.sort_unstable();
+
     let upper = offsets.get(offsets.len() / 2).copied()?;
     if offsets.len() % 2 == 1 {
         return Some(upper);
     }
+
     let lower = offsets.get(offsets.len() / 2 - 1).copied()?;
     Some(if lower.abs() < upper.abs() { lower } else { upper })
 }

@@ -1,4 +1,7 @@
-//! Copies of the histories of other members, which are read while those members are off.
+//! Copies of the metric histories of other members, which are read while those members are off.
+//!
+//! Each history is copied by two members, its *keepers*. Every node works out from the list of
+//! members whose keeper it is, and pulls the new bytes from those *owners* every ten seconds.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -23,11 +26,12 @@ use crate::{
     rpc::NodeRpc,
 };
 
-/// Interval between two updates of a copy: one for each slice.
+/// Interval between two updates of a copy; an owner stores one new record in this time.
 const INTERVAL: Duration = Duration::from_secs(Recorder::SLICE_SECONDS);
 /// Copies of each history, so that one is left while two computers are off.
 const KEEPERS: usize = 2;
-/// Exchanges with a member per interval: 8 MiB, a month of a quiet computer.
+/// Maximum number of exchanges with an owner per interval. They carry 8 MiB, which is a month of
+/// metrics of a quiet computer.
 const MAX_EXCHANGES: usize = 32;
 /// Intervals after which a replaced keeper deletes its copy: a day, so that the stand-in for a
 /// computer that is off every night keeps its files.
@@ -49,32 +53,51 @@ struct KeeperCandidate {
 impl HistoryCopies {
     /// Returns the copy of a member's history, which may be empty.
     pub(super) fn of(&self, node: NodeId) -> MetricHistory {
-        MetricHistory::new(self.0.join(node.to_string()))
+        MetricHistory::new(self.folder_of(node))
     }
 
-    /// Deletes all copies but those of `nodes`.
+    fn folder_of(&self, node: NodeId) -> PathBuf {
+        self.0.join(node.to_string())
+    }
+
+    /// Keeps the copies of `nodes`, and deletes all others.
     fn retain(&self, nodes: &[NodeId]) {
-        let kept: BTreeSet<PathBuf> =
-            nodes.iter().map(|node| self.0.join(node.to_string())).collect();
-        let paths = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|entry| entry.path());
-        for path in paths.filter(|path| !kept.contains(path)) {
-            if let Err(error) = fs::remove_dir_all(path) {
-                tracing::debug!(%error, "cannot delete a copy of metrics");
+        let kept: BTreeSet<PathBuf> = nodes.iter().map(|node| self.folder_of(*node)).collect();
+        let Ok(entries) = fs::read_dir(&self.0) else { return };
+
+        for entry in entries.flatten() {
+            let path = entry.path();
+            if kept.contains(&path) {
+                continue;
+            }
+
+            match fs::remove_dir_all(&path) {
+                Ok(()) => tracing::debug!(path = %path.display(), "deleted a copy of metrics"),
+                Err(error) => tracing::debug!(%error, "cannot delete a copy of metrics"),
             }
         }
+    }
+
+    /// Returns `false` if the disk is known to be short of space.
+    fn has_room(&self) -> bool {
+        // The folder does not exist before the first copy, so its parents are tried too.
+        let room = self.0.ancestors().find_map(volume::room);
+        room.is_none_or(|(free, _total)| free >= MIN_FREE_BYTES)
     }
 }
 
 /// Updates the copies that this node keeps, and deletes the others, until the node stops.
 pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    // Owners whose copy was complete after the previous interval.
     let mut complete = BTreeSet::new();
-    // Intervals in which a member was up and had other keepers.
+    // For each member, the number of intervals in which it was up and had other keepers.
     let mut surplus = BTreeMap::<NodeId, u32>::new();
 
     while ticks.next().await {
         let Ok(members) = base.requests.read(Node::nodes).await else { return };
         let candidates: Vec<_> = members.iter().filter_map(candidate).collect();
+
         let mut owners = Vec::new();
         for member in members.iter().filter(|member| member.state == NodeState::Alive) {
             if keepers_of(member.id, &candidates).contains(&base.id) {
@@ -85,16 +108,13 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
             }
         }
 
+        // Delete the copies of former members, and the copies that have long been surplus.
         let mut kept: Vec<NodeId> = members.iter().map(|member| member.id).collect();
         kept.retain(|id| surplus.get(id).is_none_or(|count| *count < SURPLUS_INTERVALS));
         let folder = copies.clone();
         let has_room = spawn_blocking(move || {
             folder.retain(&kept);
-            folder
-                .0
-                .ancestors()
-                .find_map(volume::room)
-                .is_none_or(|(free, _)| free >= MIN_FREE_BYTES)
+            folder.has_room()
         });
         if !has_room.await.unwrap_or(false) {
             continue;
@@ -121,27 +141,36 @@ async fn update(
 
         let writer = copy.clone();
         let result = spawn_blocking(move || writer.apply(&update)).await.ok()?;
-        result.inspect_err(|error| tracing::debug!(%owner, %error, "cannot copy metrics")).ok()?;
+        if let Err(error) = result {
+            tracing::debug!(%owner, %error, "cannot copy metrics");
+            return None;
+        }
+
         if is_complete {
             return Some(owner);
         }
     }
+
     None
 }
 
 /// Returns `true` if a member is up, and trusted to answer for others.
 pub(crate) fn may_keep_copies(member: &NodeView) -> bool {
-    member.this || member.state == NodeState::Alive && member.role >= Role::Worker
+    member.this || (member.state == NodeState::Alive && member.role >= Role::Worker)
 }
 
 fn candidate(member: &NodeView) -> Option<KeeperCandidate> {
-    may_keep_copies(member)
-        .then_some(KeeperCandidate { id: member.id, is_portable: member.portable })
+    if !may_keep_copies(member) {
+        return None;
+    }
+
+    Some(KeeperCandidate { id: member.id, is_portable: member.portable })
 }
 
 /// Returns the members that follow `owner` in the ring of ids, stationary ones first.
 fn keepers_of(owner: NodeId, candidates: &[KeeperCandidate]) -> Vec<NodeId> {
     let mut others: Vec<_> = candidates.iter().filter(|other| other.id != owner).collect();
+    // `false` sorts first, so the ids above the owner's id precede the ids that wrap around.
     others.sort_by_key(|other| (other.is_portable, other.id < owner, other.id));
     others.into_iter().take(KEEPERS).map(|keeper| keeper.id).collect()
 }

@@ -1,4 +1,7 @@
 //! Space on the disks that the agents of this node use, besides the disk of the data folder.
+//!
+//! The *requirements* of an agent name the folders that it needs. A task finds the mount points of
+//! these folders and measures them, and the collection of metrics picks up the latest readings.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,14 +34,22 @@ const MEDIA_FOLDER: &str = "/run/media";
 /// Latest sample of each disk, with its time; cheap to clone. A separate task reads the disks,
 /// because a lost network share blocks its reader.
 #[derive(Clone, Debug, Default)]
-pub(super) struct UsedDisks(Arc<Mutex<BTreeMap<MetricSource, (Instant, Sample)>>>);
+pub(super) struct UsedDisks {
+    readings: Arc<Mutex<BTreeMap<MetricSource, DiskReading>>>,
+}
+
+#[derive(Debug)]
+struct DiskReading {
+    taken_at: Instant,
+    sample: Sample,
+}
 
 impl UsedDisks {
     /// Returns the current samples.
     pub(super) fn samples(&self) -> Vec<Sample> {
-        let mut disks = self.0.lock();
-        disks.retain(|_, (at, _)| at.elapsed() < MAX_AGE);
-        disks.values().map(|(_, sample)| sample.clone()).collect()
+        let mut readings = self.readings.lock();
+        readings.retain(|_, reading| reading.taken_at.elapsed() < MAX_AGE);
+        readings.values().map(|reading| reading.sample.clone()).collect()
     }
 
     /// Reads the disks until the node stops.
@@ -49,8 +60,10 @@ impl UsedDisks {
         while ticks.next().await {
             let agents: Vec<Name> =
                 base.host.active_agents().into_iter().map(|agent| agent.name).collect();
-            let read = move |node: &Node| requirements_of(node, &agents);
-            let Ok(requirements) = base.requests.read(read).await else { return };
+            let request = base.requests.read(move |node| requirements_of(node, &agents));
+            let Ok(requirements) = request.await else { return };
+
+            // The container engine is asked for its folder only once an agent needs space there.
             if engine_folder.is_none() && requirements.contains(&Requirement::EngineSpace) {
                 engine_folder = covey_runner::engine_folder().await;
             }
@@ -59,60 +72,83 @@ impl UsedDisks {
             let data_dir = data_dir.clone();
             let samples =
                 spawn_blocking(move || measure(paths, &data_dir)).await.unwrap_or_default();
-            let entry = |sample: Sample| (sample.source.clone(), (Instant::now(), sample));
-            *self.0.lock() = samples.into_iter().map(entry).collect();
+
+            let taken_at = Instant::now();
+            let mut readings = BTreeMap::new();
+            for sample in samples {
+                readings.insert(sample.source.clone(), DiskReading { taken_at, sample });
+            }
+            *self.readings.lock() = readings;
         }
     }
 }
 
 fn requirements_of(node: &Node, agents: &[Name]) -> BTreeSet<Requirement> {
-    let specs = agents.iter().filter_map(|name| node.spec(name));
-    specs.flat_map(|spec| [spec.space_requirements(), spec.requirements()]).flatten().collect()
+    let mut requirements = BTreeSet::new();
+    for spec in agents.iter().filter_map(|name| node.spec(name)) {
+        requirements.extend(spec.space_requirements());
+        requirements.extend(spec.requirements());
+    }
+    requirements
 }
 
 fn path_of(requirement: Requirement) -> Option<String> {
-    let (Requirement::Space(path) | Requirement::Path(path) | Requirement::Folder(path)) =
-        requirement
-    else {
-        return None;
-    };
-    Some(path)
+    match requirement {
+        Requirement::Space(path) | Requirement::Path(path) | Requirement::Folder(path) => {
+            Some(path)
+        }
+        _ => None,
+    }
 }
 
 /// Returns a sample for each disk of `paths`, except for the disk of `data_dir`.
 fn measure(paths: impl Iterator<Item = String>, data_dir: &Path) -> Vec<Sample> {
     let mut points: BTreeSet<PathBuf> =
         paths.filter_map(|path| mount_point(Path::new(&path))).collect();
-    let own = mount_point(data_dir);
-    points.retain(|point| {
-        let is_virtual = VIRTUAL_FOLDERS.iter().any(|folder| point.starts_with(folder));
-        Some(point) != own.as_ref() && (!is_virtual || point.starts_with(MEDIA_FOLDER))
-    });
+    if let Some(data_disk) = mount_point(data_dir) {
+        points.remove(&data_disk);
+    }
+    points.retain(|point| !is_virtual(point));
 
-    let sample = |point: PathBuf| {
-        let (free, capacity) = volume::usable_room(&point)?;
-        let share = percent(capacity.saturating_sub(free), capacity)?;
-        let values = vec![(Metric::DiskShare, share)];
-        // Canonical paths of Windows have a prefix that people do not write.
-        let name = point.to_string_lossy().trim_start_matches(r"\\?\").to_owned();
-        Some(Sample { source: MetricSource::Disk(name), values, latency: None })
-    };
-    points.into_iter().filter_map(sample).collect()
+    points.iter().filter_map(|point| sample_disk(point)).collect()
+}
+
+/// Returns `true` if the file system at this mount point is not a disk.
+fn is_virtual(point: &Path) -> bool {
+    VIRTUAL_FOLDERS.iter().any(|folder| point.starts_with(folder))
+        && !point.starts_with(MEDIA_FOLDER)
+}
+
+/// Measures the used share of the disk at this mount point.
+fn sample_disk(point: &Path) -> Option<Sample> {
+    let (free, capacity) = volume::usable_room(point)?;
+    let share = percent(capacity.saturating_sub(free), capacity)?;
+    let values = vec![(Metric::DiskShare, share)];
+
+    // Canonical paths of Windows have a prefix that people do not write.
+    let name = point.to_string_lossy().trim_start_matches(r"\\?\").to_owned();
+    Some(Sample { source: MetricSource::Disk(name), values, latency: None })
 }
 
 /// Returns the topmost folder on the disk of `path`; `None` if the path does not exist.
 fn mount_point(path: &Path) -> Option<PathBuf> {
-    // The node may not enter a folder of another user, whose parent is usually on the same disk.
-    let path = path.ancestors().find(|path| path.try_exists().is_ok())?.canonicalize().ok()?;
-    path.ancestors().take_while(|folder| is_same_disk(folder, &path)).last().map(Path::to_owned)
+    // The node may be unable to enter a folder of another user. It then uses the nearest accessible
+    // parent, which is usually on the same disk.
+    let accessible = path.ancestors().find(|ancestor| ancestor.try_exists().is_ok())?;
+    let canonical = accessible.canonicalize().ok()?;
+
+    let topmost =
+        canonical.ancestors().take_while(|folder| is_same_disk(folder, &canonical)).last()?;
+    Some(topmost.to_owned())
 }
 
 #[cfg(unix)]
 fn is_same_disk(folder: &Path, path: &Path) -> bool {
     use std::os::unix::fs::MetadataExt as _;
 
-    let device = |path: &Path| path.metadata().ok().map(|metadata| metadata.dev());
-    device(folder) == device(path)
+    let folder_device = folder.metadata().ok().map(|metadata| metadata.dev());
+    let path_device = path.metadata().ok().map(|metadata| metadata.dev());
+    folder_device == path_device
 }
 
 /// A canonical path begins with its drive.

@@ -1,4 +1,8 @@
-//! Collection of metrics from the counters of the host.
+//! Turns the counters of the machine, its agents and its jobs into metrics, once a second.
+//!
+//! Many counters only grow, so the collector keeps their previous values and reports the increase.
+//! The result has *samples*, which are stored, and *vitals*, the figures that alert rules check. A
+//! metric that the system does not provide is left out instead of being reported as zero.
 
 use std::{
     collections::BTreeMap,
@@ -20,12 +24,13 @@ use covey_types::{
 #[derive(Debug)]
 pub(super) struct MetricsCollector {
     sampler: Sampler,
+    /// Folder whose volume is measured.
     folder: PathBuf,
     host: Host,
     previous: Option<PreviousCounters>,
 }
 
-/// Previous counters.
+/// Counters at the previous collection.
 #[derive(Debug)]
 struct PreviousCounters {
     at: Instant,
@@ -54,8 +59,8 @@ impl MetricsCollector {
         Self { sampler, folder, host, previous: None }
     }
 
-    /// Collects the metrics. Agents in `excluded` get no samples of their own, and count only toward the
-    /// node. Blocks for some milliseconds to read system files.
+    /// Collects the metrics. Agents in `excluded` get no samples of their own, and count only
+    /// toward the node. Blocks for some milliseconds to read system files.
     pub(super) fn gather(
         &mut self,
         second: u64,
@@ -63,68 +68,99 @@ impl MetricsCollector {
         excluded: &Names,
     ) -> CollectedMetrics {
         let machine = self.sampler.sample(&self.folder);
-        // Response times are read in the last second of each slice.
-        let instances = self.host.measure((second + 1).is_multiple_of(Recorder::SLICE_SECONDS));
-        let agents = oldest_of_each_name(instances);
-        let jobs = self.host.measure_jobs();
+        // Response times are read only in the last second of each slice, the shortest stored span.
+        let is_end_of_slice = (second + 1).is_multiple_of(Recorder::SLICE_SECONDS);
+        let mut agents = oldest_of_each_name(self.host.measure(is_end_of_slice));
+        let job_measures = self.host.measure_jobs();
+
         let now = Instant::now();
         let previous = self.previous.take();
         let span = previous.as_ref().map(|previous| now - previous.at);
-        // The bytes of a stall that is too long to be spread would make a peak.
-        let short_span = span.filter(|span| span.as_secs() < Recorder::MAX_STALL_SECONDS);
-        let baseline = previous.as_ref().zip(short_span);
 
         let mut samples: Vec<Sample> = Vec::with_capacity(agents.len() + 1);
         let mut totals = AgentTotals::default();
         for agent in &agents {
-            let old = previous.as_ref().and_then(|previous| previous.agents.get(&agent.name));
-            let sample = totals.sample(agent, old.filter(|old| old.epoch == agent.epoch));
-            samples.extend((!excluded.has(&agent.name)).then_some(sample));
+            let old = previous.as_ref().and_then(|previous| previous.of_instance(agent));
+            let sample = totals.sample(agent, old);
+            if !excluded.has(&agent.name) {
+                samples.push(sample);
+            }
         }
-        let mut values =
-            machine_metrics(&machine, baseline.map(|(previous, span)| (&previous.machine, span)));
-        values.push((Metric::Agents, to_f32(agents.len() as u64)));
-        values.extend([(Metric::Messages, totals.messages), (Metric::Errors, totals.errors)]);
-        let offset = clock_offset.map(millis);
-        values.extend(offset.map(|offset| (Metric::ClockOffset, offset)));
-        let value_of = |target_metric: Metric| {
-            values.iter().find(|(metric, _)| *metric == target_metric).map(|(_, value)| *value)
-        };
-        let vitals = Vitals {
-            cpu: value_of(Metric::Cpu),
-            memory: value_of(Metric::MemoryShare),
-            disk: value_of(Metric::DiskShare),
-            clock_offset: offset,
-            agents: agents
-                .iter()
-                .filter(|agent| !excluded.has(&agent.name))
-                .map(vitals_of)
-                .collect(),
-            readings: Vec::new(),
-        };
-        let load = machine.load;
-        let network = value_of(Metric::NetworkIn).zip(value_of(Metric::NetworkOut)).zip(span);
-        let network =
-            network.map(|((received, sent), span)| (received + sent) / span.as_secs_f32());
-        let sensors = sensor_readings(&machine, network);
 
-        let jobs: Vec<Sample> =
-            jobs.into_iter().filter_map(|(name, job)| Some(job_sample(name, job, span?))).collect();
+        let mut jobs = Vec::new();
+        if let Some(span) = span {
+            for (name, job) in job_measures {
+                jobs.push(job_sample(name, job, span));
+            }
+        }
         let other_percent = machine.busy - cpu_percent(&samples) - cpu_percent(&jobs);
-        let latency = (!totals.latency.is_empty()).then_some(totals.latency);
+
+        // The increases are left out after a stall that is too long to spread them over its
+        // seconds, because they would appear as one peak.
+        let mut values = machine_metrics(&machine);
+        if let Some(previous) = &previous
+            && let Some(span) = span
+            && span.as_secs() < Recorder::MAX_STALL_SECONDS
+        {
+            values.extend(machine_activity(&machine, &previous.machine, span));
+        }
+
+        values.push((Metric::Agents, to_f32(agents.len() as u64)));
+        values.push((Metric::Messages, totals.messages));
+        values.push((Metric::Errors, totals.errors));
+        if let Some(offset) = clock_offset {
+            values.push((Metric::ClockOffset, millis(offset)));
+        }
+
+        let load = machine.load;
+        let sensors = sensor_readings(&machine, span.and_then(|span| network_rate(&values, span)));
+
+        // The counters of excluded agents are kept too, because the next totals need them.
+        let counters = agents.iter().map(|agent| (agent.name.clone(), agent.clone())).collect();
+        self.previous = Some(PreviousCounters { at: now, machine, agents: counters });
+        agents.retain(|agent| !excluded.has(&agent.name));
+
+        let vitals = node_vitals(&values, &agents);
+        let latency = if totals.latency.is_empty() { None } else { Some(totals.latency) };
         samples.push(Sample { source: MetricSource::Node, values, latency });
-        let counters = agents.iter().map(|agent| (agent.name.clone(), agent.clone()));
-        self.previous = Some(PreviousCounters { at: now, machine, agents: counters.collect() });
-        let agents = agents.into_iter().filter(|agent| !excluded.has(&agent.name)).collect();
+
         let elapsed_s = span.unwrap_or_default().as_secs();
         CollectedMetrics { elapsed_s, load, sensors, samples, jobs, other_percent, vitals, agents }
     }
 }
 
+impl PreviousCounters {
+    /// Returns the previous counters of `agent`, unless they belong to another instance of it.
+    fn of_instance(&self, agent: &AgentMeasure) -> Option<&AgentMeasure> {
+        self.agents.get(&agent.name).filter(|old| old.epoch == agent.epoch)
+    }
+}
+
+fn node_vitals(values: &[(Metric, f32)], agents: &[AgentMeasure]) -> Vitals {
+    Vitals {
+        cpu: value_of(values, Metric::Cpu),
+        memory: value_of(values, Metric::MemoryShare),
+        disk: value_of(values, Metric::DiskShare),
+        clock_offset: value_of(values, Metric::ClockOffset),
+        agents: agents.iter().map(vitals_of).collect(),
+        readings: Vec::new(),
+    }
+}
+
+/// Returns the traffic of both directions together, in bytes per second.
+fn network_rate(values: &[(Metric, f32)], span: Duration) -> Option<f32> {
+    let received = value_of(values, Metric::NetworkIn)?;
+    let sent = value_of(values, Metric::NetworkOut)?;
+    Some((received + sent) / span.as_secs_f32())
+}
+
+fn value_of(values: &[(Metric, f32)], wanted: Metric) -> Option<f32> {
+    values.iter().find(|(metric, _)| *metric == wanted).map(|(_, value)| *value)
+}
+
 /// Sums the CPU usage of agents or jobs.
 fn cpu_percent(samples: &[Sample]) -> f32 {
-    let values = samples.iter().flat_map(|sample| &sample.values);
-    values.filter(|(metric, _)| *metric == Metric::AgentCpu).map(|(_, value)| value).sum()
+    samples.iter().filter_map(|sample| value_of(&sample.values, Metric::AgentCpu)).sum()
 }
 
 /// Keeps one instance of each agent. During an update, a new instance runs beside the old one.
@@ -143,16 +179,21 @@ struct AgentTotals {
 }
 
 impl AgentTotals {
-    /// Returns the sample of an agent, given the previous counters of the same instance.
+    /// Returns the sample of an agent, and adds the agent to the totals. `old` has the previous
+    /// counters of the same instance.
     fn sample(&mut self, agent: &AgentMeasure, old: Option<&AgentMeasure>) -> Sample {
         let mut values = vec![(Metric::AgentRestarts, to_f32(agent.crashes))];
         if agent.accepts_calls {
-            values.push((Metric::AgentMailbox, to_f32(agent.mailbox.0.into())));
+            let (queued, _capacity) = agent.mailbox;
+            values.push((Metric::AgentMailbox, to_f32(queued.into())));
         }
         if let Some(kib) = agent.memory_kib {
             values.push((Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
         }
-        values.extend(agent.cpu_us_per_s.map(|us| (Metric::AgentCpu, to_f32(us) / 10_000.0)));
+        if let Some(us_per_s) = agent.cpu_us_per_s {
+            // 10,000 microseconds per second are one percent of a CPU.
+            values.push((Metric::AgentCpu, to_f32(us_per_s) / 10_000.0));
+        }
 
         // The counters of a new instance start at zero.
         let messages = increase(agent.calls, old.map_or(0, |old| old.calls));
@@ -166,72 +207,96 @@ impl AgentTotals {
         if let Some(latency) = &agent.latency {
             self.latency.merge(latency);
         }
+
         let source = MetricSource::Agent(agent.name.clone());
         Sample { source, values, latency: agent.latency.clone() }
     }
 }
 
-fn machine_metrics(
-    machine: &MachineMeasure,
-    baseline: Option<(&MachineMeasure, Duration)>,
-) -> Vec<(Metric, f32)> {
+/// Returns the metrics of the machine that need no previous measurement.
+fn machine_metrics(machine: &MachineMeasure) -> Vec<(Metric, f32)> {
     let (used, total) = machine.memory;
     let mut values = vec![(Metric::Memory, to_f32(used))];
-    values.extend(percent(used, total).map(|share| (Metric::MemoryShare, share)));
-    if let Some((free, total)) = machine.volume {
-        values.push((Metric::DiskFree, to_f32(free)));
-        let used_share = percent(total.saturating_sub(free), total);
-        values.extend(used_share.map(|share| (Metric::DiskShare, share)));
+    if let Some(share) = percent(used, total) {
+        values.push((Metric::MemoryShare, share));
     }
+
+    if let Some((free, capacity)) = machine.volume {
+        values.push((Metric::DiskFree, to_f32(free)));
+        if let Some(share) = percent(capacity.saturating_sub(free), capacity) {
+            values.push((Metric::DiskShare, share));
+        }
+    }
+
     if let Some((_, kib)) = machine.own_usage {
         values.push((Metric::ProcessMemory, to_f32(kib.saturating_mul(1_024))));
     }
-    values.extend(
-        machine.temperature_c.map(|degrees| (Metric::CpuTemperature, to_f32(degrees.into()))),
-    );
+    if let Some(degrees) = machine.temperature_c {
+        values.push((Metric::CpuTemperature, to_f32(degrees.into())));
+    }
+
     values.extend(gpu_metrics(&machine.gpus));
-    let Some((previous, span)) = baseline else { return values };
-    // CPU usage needs a previous sample.
-    values.push((Metric::Cpu, machine.busy / to_f32(machine.cpus.max(1) as u64)));
-    if let Some(((new, _), (old, _))) = machine.own_usage.zip(previous.own_usage) {
-        let new = new.as_millis();
-        let old = old.as_millis();
-        let ms = u64::try_from(new.saturating_sub(old)).unwrap_or(0);
-        values.push((Metric::ProcessCpu, cpu_share(ms, span)));
+    values
+}
+
+/// Returns the use of the CPUs, the disks and the network in the `span` since `previous`.
+fn machine_activity(
+    machine: &MachineMeasure,
+    previous: &MachineMeasure,
+    span: Duration,
+) -> Vec<(Metric, f32)> {
+    let mut values = vec![(Metric::Cpu, machine.busy / to_f32(machine.cpus.max(1) as u64))];
+
+    if let Some((cpu_time, _)) = machine.own_usage
+        && let Some((old_cpu_time, _)) = previous.own_usage
+    {
+        let cpu_ms = cpu_time.as_millis().saturating_sub(old_cpu_time.as_millis());
+        values.push((Metric::ProcessCpu, cpu_share(u64::try_from(cpu_ms).unwrap_or(0), span)));
     }
-    let pairs = [
-        (machine.disks.zip(previous.disks), [Metric::DiskRead, Metric::DiskWrite]),
-        (machine.network.zip(previous.network), [Metric::NetworkIn, Metric::NetworkOut]),
-    ];
-    for (counters, [first, second]) in pairs {
-        if let Some((new, old)) = counters {
-            values.push((first, increase(new.0, old.0)));
-            values.push((second, increase(new.1, old.1)));
-        }
+
+    if let Some((read, written)) = machine.disks
+        && let Some((old_read, old_written)) = previous.disks
+    {
+        values.push((Metric::DiskRead, increase(read, old_read)));
+        values.push((Metric::DiskWrite, increase(written, old_written)));
     }
+
+    if let Some((received, sent)) = machine.network
+        && let Some((old_received, old_sent)) = previous.network
+    {
+        values.push((Metric::NetworkIn, increase(received, old_received)));
+        values.push((Metric::NetworkOut, increase(sent, old_sent)));
+    }
+
     values
 }
 
 /// Returns the highest load and temperature of the GPUs, and the used share of their memory.
 fn gpu_metrics(gpus: &[GpuReading]) -> Vec<(Metric, f32)> {
-    let highest = |value_of: fn(&GpuReading) -> Option<u32>| {
-        gpus.iter().filter_map(value_of).max().map(|value| to_f32(value.into()))
-    };
-    let memories = gpus.iter().filter_map(|gpu| gpu.used_mib.zip(gpu.memory_mib));
-    let (used, total) = memories.fold((0_u64, 0_u64), |sums, (used, total)| {
-        (sums.0 + u64::from(used), sums.1 + u64::from(total))
-    });
-    let values = [
-        (Metric::GpuLoad, highest(|gpu| gpu.percent)),
-        (Metric::GpuMemoryShare, percent(used, total)),
-        (Metric::GpuTemperature, highest(|gpu| gpu.temperature_c)),
-    ];
-    values.into_iter().filter_map(|(metric, value)| Some((metric, value?))).collect()
+    let mut used_mib = 0;
+    let mut total_mib = 0;
+    for gpu in gpus {
+        if let (Some(used), Some(total)) = (gpu.used_mib, gpu.memory_mib) {
+            used_mib += u64::from(used);
+            total_mib += u64::from(total);
+        }
+    }
+
+    let mut values = Vec::new();
+    if let Some(load) = gpus.iter().filter_map(|gpu| gpu.percent).max() {
+        values.push((Metric::GpuLoad, to_f32(load.into())));
+    }
+    if let Some(share) = percent(used_mib, total_mib) {
+        values.push((Metric::GpuMemoryShare, share));
+    }
+    if let Some(degrees) = gpus.iter().filter_map(|gpu| gpu.temperature_c).max() {
+        values.push((Metric::GpuTemperature, to_f32(degrees.into())));
+    }
+    values
 }
 
 /// Returns the readings that the node publishes; `network` is in bytes per second.
 fn sensor_readings(machine: &MachineMeasure, network: Option<f32>) -> SensorReadings {
-    let mib = |bytes: u64| u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
     let volume = machine.volume.filter(|(_, total)| *total > 0);
     SensorReadings {
         temperature_c: machine.temperature_c,
@@ -242,11 +307,20 @@ fn sensor_readings(machine: &MachineMeasure, network: Option<f32>) -> SensorRead
     }
 }
 
+fn mib(bytes: u64) -> u32 {
+    u32::try_from(bytes >> 20).unwrap_or(u32::MAX)
+}
+
 /// Returns the sample of the jobs of one name, whose usage was measured over `span`.
 fn job_sample(name: Name, job: JobMeasure, span: Duration) -> Sample {
-    let cpu = job.cpu.map(|cpu| (Metric::AgentCpu, cpu_share(cpu.saturating_millis(), span)));
-    let memory = job.memory_kib.map(|kib| (Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
-    let values = cpu.into_iter().chain(memory).collect();
+    let mut values = Vec::new();
+    if let Some(cpu) = job.cpu {
+        values.push((Metric::AgentCpu, cpu_share(cpu.saturating_millis(), span)));
+    }
+    if let Some(kib) = job.memory_kib {
+        values.push((Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
+    }
+
     Sample { source: MetricSource::Job(name), values, latency: None }
 }
 
@@ -279,7 +353,11 @@ fn cpu_share(cpu_ms: u64, span: Duration) -> f32 {
 }
 
 pub(super) fn percent(part: u64, total: u64) -> Option<f32> {
-    (total > 0).then(|| to_f32(part) / to_f32(total) * 100.0)
+    if total == 0 {
+        return None;
+    }
+
+    Some(to_f32(part) / to_f32(total) * 100.0)
 }
 
 #[expect(clippy::cast_precision_loss, reason = "samples are stored with seven significant digits")]

@@ -1,4 +1,5 @@
-//! Metrics of the last month on disk, in three tiers: slices, minutes and quarters of an hour.
+//! Metrics of the last month on disk, in three tiers of falling resolution: *slices* of ten
+//! seconds, minutes, and quarters of an hour.
 //!
 //! Each file covers a period, and only grows. Before a file is deleted, its records are merged into
 //! the next tier. [`frames`] describes the format. Files are not synced: a power failure may lose
@@ -21,8 +22,8 @@ pub(crate) use self::mirror::MirrorQuery;
 
 /// Maximum size of the files of minutes in bytes. The other two tiers together may take as much.
 ///
-/// Minutes and quarters have about 3,000 records each, and a busy agent takes 400 bytes of a record:
-/// 50 MB for a node with 20 such agents.
+/// Minutes and quarters have about 3,000 records each, and a busy agent takes 400 bytes of a
+/// record: 50 MB for a node with 20 such agents.
 pub const MAX_LEN: u64 = 256 << 20;
 /// Number of days that can be queried.
 pub(crate) const RETAINED_DAYS: u32 = 31;
@@ -38,7 +39,9 @@ enum HistoryTier {
 /// Properties of a tier.
 struct TierLayout {
     extension: &'static str,
+    /// Seconds that one record covers.
     record_s: u64,
+    /// Seconds that one file covers.
     period_s: u64,
     /// Number of files kept besides the current one.
     retained: u64,
@@ -63,9 +66,14 @@ pub(super) struct MetricHistory {
 
 /// Returns the length in seconds of the records that are `age_s` seconds old.
 pub(crate) fn resolution_s(age_s: u64) -> u64 {
-    let tiers = HistoryTier::ALL.map(HistoryTier::layout);
-    let tier = tiers.into_iter().find(|tier| age_s <= tier.retained * tier.period_s);
-    tier.unwrap_or(HistoryTier::Quarters.layout()).record_s
+    for tier in HistoryTier::ALL {
+        let layout = tier.layout();
+        if age_s <= layout.retained * layout.period_s {
+            return layout.record_s;
+        }
+    }
+
+    HistoryTier::Quarters.layout().record_s
 }
 
 impl HistoryTier {
@@ -129,30 +137,45 @@ impl MetricHistory {
         span: &Range<u64>,
         mut visit: impl FnMut(MetricRecord),
     ) -> io::Result<()> {
-        // During a compaction, and after a crash in one, records are in two tiers.
+        // During a compaction, or after a crash interrupted it, the same data is in two tiers. The
+        // finer tier comes first, and records that were merged from a visited file are skipped.
         let mut visited = BTreeSet::new();
         for tier in HistoryTier::ALL {
             let period_s = tier.layout().period_s;
             let periods = span.start / period_s..span.end.div_ceil(period_s);
-            for file in self.files(tier)?.into_iter().filter(|file| periods.contains(&file.period))
-            {
+
+            for file in self.files(tier)? {
+                if !periods.contains(&file.period) {
+                    continue;
+                }
+
                 let bytes = frames::read(&self.path(file))?;
-                frames::records(&bytes, &visited)
-                    .filter(|record| span.contains(&record.at))
-                    .for_each(&mut visit);
-                visited.extend(frames::file_id(&bytes));
+                for record in frames::records(&bytes, &visited) {
+                    if span.contains(&record.at) {
+                        visit(record);
+                    }
+                }
+
+                if let Some(id) = frames::file_id(&bytes) {
+                    visited.insert(id);
+                }
             }
         }
+
         Ok(())
     }
 
     /// Returns the end of the newest slice, in seconds since the Unix epoch; `None` without one.
     pub(super) fn end(&self) -> Option<u64> {
-        self.files(HistoryTier::Slices).ok()?.into_iter().rev().find_map(|file| {
-            let bytes = frames::read(&self.path(file)).ok()?;
-            let last = frames::records(&bytes, &BTreeSet::new()).map(|record| record.at).max()?;
-            last.checked_add(1)?.checked_next_multiple_of(Recorder::SLICE_SECONDS)
-        })
+        let files = self.files(HistoryTier::Slices).ok()?;
+        files.into_iter().rev().find_map(|file| self.end_of(file))
+    }
+
+    /// Returns the end of the newest slice in `file`; `None` if the file has no intact slice.
+    fn end_of(&self, file: HistoryFile) -> Option<u64> {
+        let bytes = frames::read(&self.path(file)).ok()?;
+        let last_start = frames::records(&bytes, &BTreeSet::new()).map(|record| record.at).max()?;
+        last_start.checked_add(1)?.checked_next_multiple_of(Recorder::SLICE_SECONDS)
     }
 
     /// Appends records of one period, which were merged from the file `origin`, if any.
@@ -170,6 +193,7 @@ impl MetricHistory {
             fs::create_dir_all(&self.folder)?;
             self.make_room_for(file)?;
         }
+
         frames::append(&path, origin, records)
     }
 
@@ -183,19 +207,17 @@ impl MetricHistory {
         // Files are deleted by their count and not by their age, so that a wrong clock deletes at
         // most one period.
         while files.len() as u64 > layout.retained || self.len_of(&files) > max_len {
-            // A clock that was ahead left files of future periods. They go first, but only after
-            // the corrected clock has also written the previous period.
-            let has_previous = files.iter().any(|file| file.period + 1 == new.period);
-            let future =
-                files.iter().rposition(|file| has_previous && file.period > new.period + 1);
-            let expired = files.remove(future.unwrap_or(0));
+            let expired = files.remove(next_to_expire(&files, new));
 
             // The file is deleted in any case, since a full disk needs the space.
-            if let Some(Err(error)) = layout.next.map(|next| self.compact(expired, next)) {
+            if let Some(next) = layout.next
+                && let Err(error) = self.compact(expired, next)
+            {
                 tracing::warn!(%error, "cannot compact metrics");
             }
             fs::remove_file(self.path(expired))?;
         }
+
         Ok(())
     }
 
@@ -208,7 +230,9 @@ impl MetricHistory {
             let start = record.at - record.at % next.layout().record_s;
             merged.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
         }
-        self.append_to(next, frames::file_id(&bytes), &Vec::from_iter(merged.values()))
+
+        let records: Vec<&MetricRecord> = merged.values().collect();
+        self.append_to(next, frames::file_id(&bytes), &records)
     }
 
     /// Returns the files of a tier, oldest first.
@@ -217,22 +241,46 @@ impl MetricHistory {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             entries => entries?,
         };
-        let parse = |entry: fs::DirEntry| {
-            let name = entry.file_name();
-            let period = name.to_str()?.strip_suffix(tier.layout().extension)?.strip_suffix('.')?;
-            Some(HistoryFile { tier, period: period.parse().ok()? })
-        };
 
-        let mut files: Vec<HistoryFile> = entries.flatten().filter_map(parse).collect();
+        let mut files = Vec::new();
+        for entry in entries.flatten() {
+            let file_name = entry.file_name();
+            if let Some(name) = file_name.to_str()
+                && let Some((stem, extension)) = name.rsplit_once('.')
+                && extension == tier.layout().extension
+                && let Ok(period) = stem.parse()
+            {
+                files.push(HistoryFile { tier, period });
+            }
+        }
+
         files.sort_unstable();
         Ok(files)
     }
 
+    /// Returns the total size of `files` in bytes.
     fn len_of(&self, files: &[HistoryFile]) -> u64 {
-        files.iter().filter_map(|file| Some(self.path(*file).metadata().ok()?.len())).sum()
+        files
+            .iter()
+            .filter_map(|file| self.path(*file).metadata().ok())
+            .map(|metadata| metadata.len())
+            .sum()
     }
 
     fn path(&self, file: HistoryFile) -> PathBuf {
         self.folder.join(format!("{}.{}", file.period, file.tier.layout().extension))
     }
+}
+
+/// Returns the index of the file that has to go to make room for `new`; usually 0, the oldest.
+///
+/// A clock that was ahead leaves files of future periods. These files go first, but only after the
+/// corrected clock has also written the period before `new`.
+fn next_to_expire(files: &[HistoryFile], new: HistoryFile) -> usize {
+    let has_previous_period = files.iter().any(|file| file.period + 1 == new.period);
+    if !has_previous_period {
+        return 0;
+    }
+
+    files.iter().rposition(|file| file.period > new.period + 1).unwrap_or(0)
 }

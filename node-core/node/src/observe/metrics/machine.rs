@@ -1,4 +1,8 @@
-//! Collection task, and the present values of metrics.
+//! The task that collects metrics, and their current values.
+//!
+//! Once a second, the node measures its machine and its agents, stores the samples and evaluates
+//! the alert rules. A second task compares the local clock with the clocks of other members. The
+//! rest of the node reads the results through `Monitor`; other members ask for them over RPC.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -72,7 +76,9 @@ struct MonitorInner {
 struct MetricsState {
     reported: ReportedMetrics,
     evaluator: AlertEvaluator,
+    /// Latest load of the machine; `None` before the first collection.
     load: Option<(MachineLoad, SensorReadings)>,
+    /// Alert rules whose thresholds were breached at the latest evaluation.
     breaches: Vec<Breach>,
     /// Response times since the start of the node.
     latency: BTreeMap<Name, Histogram>,
@@ -98,6 +104,7 @@ impl Monitor {
             latency: BTreeMap::new(),
             agent_counters: Vec::new(),
         };
+
         Self(Arc::new(MonitorInner {
             me,
             store: MetricStore::new(me, cpus, folder),
@@ -177,6 +184,7 @@ impl Monitor {
             mut vitals,
             agents,
         } = collected;
+
         let mut state = self.0.metrics.lock();
         let at = std::time::Instant::now();
         state.reported.remove_expired(at);
@@ -198,16 +206,19 @@ impl Monitor {
                 program.seconds,
             );
         }
+
         vitals.readings.extend(self.0.store.recorder().readings(self.0.me, &values.alert_rules));
 
         let mut state = self.0.metrics.lock();
         state.load = Some((load, sensors));
         state.breaches = state.evaluator.judge(now, &vitals, values);
+
         for agent in &agents {
             if let Some(latency) = &agent.latency {
                 state.latency.entry(agent.name.clone()).or_default().merge(latency);
             }
         }
+
         let running_agents: BTreeSet<&Name> = agents.iter().map(|agent| &agent.name).collect();
         state.latency.retain(|name, _| running_agents.contains(name));
         state.agent_counters = agents;
@@ -215,7 +226,8 @@ impl Monitor {
 
     /// Returns the median offset of the other clocks in milliseconds, if known.
     pub(crate) fn clock_offset(&self) -> Option<i64> {
-        Some(self.0.clock_offset.load(Ordering::Relaxed)).filter(|offset| *offset != UNKNOWN)
+        let offset = self.0.clock_offset.load(Ordering::Relaxed);
+        if offset == UNKNOWN { None } else { Some(offset) }
     }
 
     /// Returns the median time of the other clocks, if known. Unlike the offset, this time stays
@@ -236,16 +248,19 @@ pub(crate) fn start(
     cpus: u16,
 ) -> Monitor {
     let monitor = Monitor::new(base.id, cpus, data_dir.join("measures"));
+
     let query_monitor = monitor.clone();
     rpc.register(move |_, query: MetricQuery| {
         let monitor = query_monitor.clone();
         async move { spawn_blocking(move || monitor.answer(query)).await.ok()?.ok() }
     });
+
     let history = monitor.0.store.history.clone();
     rpc.register(move |_, query: MirrorQuery| {
         let history = history.clone();
         async move { spawn_blocking(move || history.mirror_update(&query)).await.ok()?.ok() }
     });
+
     monitor.traffic().accept_reports(rpc);
     rpc.register(|_, ClockQuery| ready(Some(clock::wall())));
 
@@ -253,6 +268,7 @@ pub(crate) fn start(
     base.supervise_with("metric copies", state, |base, (rpc, folder)| {
         copies::keep(base, rpc, folder)
     });
+
     let state = (monitor.0.disks.clone(), data_dir.clone());
     base.supervise_with("disk space", state, |base, (disks, data_dir)| disks.watch(base, data_dir));
 
@@ -263,11 +279,13 @@ pub(crate) fn start(
     base.supervise("metrics", move |_| {
         collect(collector_monitor.clone(), Arc::clone(&collector), values.clone())
     });
+
     let clock_monitor = monitor.clone();
     let rpc = rpc.clone();
     base.supervise("clock comparison", move |base| {
         compare_clocks(base, clock_monitor.clone(), rpc.clone())
     });
+
     monitor
 }
 
@@ -281,23 +299,26 @@ async fn collect(
         let values = Arc::clone(&values.borrow());
         let monitor = monitor.clone();
         let collector = Arc::clone(&collector);
-        let measure = move || {
-            let started = std::time::Instant::now();
-            let excluded = &values.monitor_exclude;
-            let mut collected =
-                collector.lock().gather(clock::wall().0 / 1_000, monitor.clock_offset(), excluded);
-            add_traffic(&mut collected, monitor.traffic(), excluded);
+        propagate_panic(spawn_blocking(move || collect_once(&monitor, &collector, &values)).await);
 
-            // The time is read last, since the collection itself may stall.
-            let now =
-                Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
-            let agents = collected.agents.len();
-            monitor.store(collected, now, &values);
-            tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");
-        };
-        propagate_panic(spawn_blocking(measure).await);
         next_second(SAMPLE_OFFSET_MS).await;
     }
+}
+
+/// Measures the machine, its agents and their traffic, and stores the samples. Blocks.
+fn collect_once(monitor: &Monitor, collector: &Mutex<MetricsCollector>, values: &Values) {
+    let started = std::time::Instant::now();
+    let excluded = &values.monitor_exclude;
+    let mut collected =
+        collector.lock().gather(clock::wall().0 / 1_000, monitor.clock_offset(), excluded);
+    add_traffic(&mut collected, monitor.traffic(), excluded);
+
+    // The time is read last, since the collection itself may stall.
+    let now = Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
+    let agents = collected.agents.len();
+    monitor.store(collected, now, values);
+
+    tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");
 }
 
 /// Compares this clock with those of other members, until the node stops.
@@ -308,21 +329,34 @@ async fn compare_clocks(base: Base, monitor: Monitor, rpc: NodeRpc) {
         let wall = clock::wall();
         let at = std::time::Instant::now();
         let offset = clocks::offset(&rpc, rotation).await;
+
         monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
         *monitor.0.last_comparison.lock() =
             offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
+
         rotation += 1;
     }
 }
 
+/// Returns the current metrics of the node and of each agent that has any.
 fn latest(me: NodeId, recorder: &Recorder) -> Vec<(Subject, Vec<(Metric, f32)>)> {
-    let latest_of = |source: &MetricSource| {
-        let subject = source.subject(me)?;
-        let with_value = |metric| Some((metric, recorder.latest(source, metric)?));
-        let values: Vec<_> = recorder.metrics(source).filter_map(with_value).collect();
-        (!values.is_empty()).then_some((subject, values))
-    };
-    recorder.sources().filter_map(latest_of).collect()
+    let mut subjects = Vec::new();
+    for source in recorder.sources() {
+        let Some(subject) = source.subject(me) else { continue };
+
+        let mut values = Vec::new();
+        for metric in recorder.metrics(source) {
+            if let Some(value) = recorder.latest(source, metric) {
+                values.push((metric, value));
+            }
+        }
+
+        if !values.is_empty() {
+            subjects.push((subject, values));
+        }
+    }
+
+    subjects
 }
 
 /// Returns the average over the last `seconds` of each metric that has a current value, and its
@@ -333,24 +367,37 @@ pub(super) fn averages(
     seconds: u32,
 ) -> Vec<(Subject, Vec<MetricValue>)> {
     let Some(span) = recorder.span() else { return Vec::new() };
-    let before = |end: u64| recorder.summarise(end.saturating_sub(seconds.into())..end, |_| true);
-    let recent = before(span.end);
-    let earlier = before(recent.at);
 
-    let average = |source: &MetricSource, metric: Metric| {
-        recorder.latest(source, metric)?;
-        // The restart count is cumulative since the start of the node.
-        let value_of =
-            |point: Point| if metric == Metric::AgentRestarts { point.max } else { point.mean() };
-        let value = value_of(recent.point(source, metric)?);
-        let change = earlier.point(source, metric).map(|earlier| value - value_of(earlier));
-        Some(MetricValue { metric, value, change })
-    };
-    let averages_of = |source: &MetricSource| {
-        let subject = source.subject(me)?;
-        let values: Vec<_> =
-            recorder.metrics(source).filter_map(|metric| average(source, metric)).collect();
-        (!values.is_empty()).then_some((subject, values))
-    };
-    recorder.sources().filter_map(averages_of).collect()
+    let seconds = u64::from(seconds);
+    let recent = recorder.summarise(span.end.saturating_sub(seconds)..span.end, |_| true);
+    let earlier = recorder.summarise(recent.at.saturating_sub(seconds)..recent.at, |_| true);
+
+    let mut subjects = Vec::new();
+    for source in recorder.sources() {
+        let Some(subject) = source.subject(me) else { continue };
+
+        let mut values = Vec::new();
+        for metric in recorder.metrics(source) {
+            if recorder.latest(source, metric).is_none() {
+                continue;
+            }
+            let Some(point) = recent.point(source, metric) else { continue };
+
+            let value = average(metric, point);
+            let change = earlier.point(source, metric).map(|old| value - average(metric, old));
+            values.push(MetricValue { metric, value, change });
+        }
+
+        if !values.is_empty() {
+            subjects.push((subject, values));
+        }
+    }
+
+    subjects
+}
+
+/// Returns the value that represents `metric` over the time that `point` covers.
+fn average(metric: Metric, point: Point) -> f32 {
+    // The restart count is cumulative since the start of the node, so its mean says nothing.
+    if metric == Metric::AgentRestarts { point.max } else { point.mean() }
 }

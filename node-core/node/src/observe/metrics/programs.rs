@@ -1,12 +1,13 @@
 //! Names of the busy programs that are neither agents nor jobs, from `/proc` on Linux.
 //!
-//! The process table is read only while such programs cause load. Arguments are never read.
+//! These names tell a user what else keeps a computer busy. Reading the process table is costly, so
+//! it is read only while such programs cause load. Their arguments are never read.
 
 use std::{collections::BTreeMap, fs, iter, process, time::Instant};
 
 use super::gather::to_f32;
 
-/// Load in percent of one CPU from which its cause is searched, and from which a program is named.
+/// Minimum load, in percent of one CPU, to search for its cause and to name a program.
 const MIN_PERCENT: f32 = 25.0;
 /// Seconds between two readings, each of which opens a file per process: half a slice.
 const INTERVAL_S: u64 = 5;
@@ -15,6 +16,7 @@ const MAX_PROGRAMS: usize = 3;
 /// Maximum number of ancestors that are checked. Reused process ids can form a cycle.
 const MAX_DEPTH: usize = 64;
 
+/// Processes by id.
 type ProcessStats = BTreeMap<u32, ProcessStat>;
 
 /// Measures other programs.
@@ -22,6 +24,7 @@ type ProcessStats = BTreeMap<u32, ProcessStat>;
 pub(super) struct ProgramMeter {
     /// Previous reading; `None` while the machine is quiet.
     baseline: Option<(Instant, ProcessStats)>,
+    /// Whether the load reached `MIN_PERCENT` in the previous second.
     was_busy: bool,
 }
 
@@ -38,7 +41,9 @@ pub(super) struct ProgramLoad {
 #[derive(Debug)]
 struct ProcessStat {
     name: String,
+    /// Id of the parent process.
     parent: u32,
+    /// Id of the process group, which is also the id of the group's leader.
     group: u32,
     /// CPU time in hundredths of a second.
     ticks: u64,
@@ -49,10 +54,13 @@ impl ProgramMeter {
     /// agents and jobs do not explain, in percent of one CPU.
     pub(super) fn measure(&mut self, second: u64, other_percent: f32) -> Vec<ProgramLoad> {
         let is_busy = other_percent >= MIN_PERCENT;
-        let stays_busy = std::mem::replace(&mut self.was_busy, is_busy) && is_busy;
-        let Some((since, before)) =
-            self.baseline.take_if(|_| (second + 1).is_multiple_of(INTERVAL_S))
-        else {
+        let stays_busy = self.was_busy && is_busy;
+        self.was_busy = is_busy;
+
+        let ends_interval = (second + 1).is_multiple_of(INTERVAL_S);
+        let baseline = if ends_interval { self.baseline.take() } else { None };
+        let Some((since, before)) = baseline else {
+            // A single busy second is not worth a reading.
             if stays_busy && self.baseline.is_none() {
                 self.baseline = Some((Instant::now(), read_processes()));
             }
@@ -61,18 +69,23 @@ impl ProgramMeter {
 
         let now = Instant::now();
         let span = now - since;
-        let seconds = span.as_secs() + u64::from(span.subsec_millis() >= 500);
+        let rounded_seconds = span.as_secs() + u64::from(span.subsec_millis() >= 500);
+
         let processes = read_processes();
         let ticks = ticks_by_name(&before, &processes, process::id(), is_in_container);
-        self.baseline = is_busy.then_some((now, processes));
+        if is_busy {
+            self.baseline = Some((now, processes));
+        }
 
-        let load = |(name, ticks)| ProgramLoad {
-            name,
-            percent: to_f32(ticks) / span.as_secs_f32(),
-            seconds,
-        };
-        let mut loads: Vec<_> =
-            ticks.into_iter().map(load).filter(|load| load.percent >= MIN_PERCENT).collect();
+        let mut loads = Vec::new();
+        for (name, ticks) in ticks {
+            // A tick is a hundredth of a second, so ticks per second are a percentage.
+            let percent = to_f32(ticks) / span.as_secs_f32();
+            if percent >= MIN_PERCENT {
+                loads.push(ProgramLoad { name, percent, seconds: rounded_seconds });
+            }
+        }
+
         loads.sort_by(|left, right| right.percent.total_cmp(&left.percent));
         loads.truncate(MAX_PROGRAMS);
         loads
@@ -87,23 +100,29 @@ fn ticks_by_name(
     node: u32,
     is_in_container: impl Fn(u32) -> bool,
 ) -> BTreeMap<String, u64> {
-    let descends_from_node = |id: u32| {
-        let ancestors = iter::successors(Some(id), |id| Some(after.get(id)?.parent));
-        ancestors.skip(1).take(MAX_DEPTH).any(|ancestor| ancestor == node)
-    };
-
     let mut sums = BTreeMap::new();
     for (id, stat) in after {
         let ticks = stat.ticks.saturating_sub(before.get(id).map_or(0, |old| old.ticks));
-        if ticks > 0
-            && !descends_from_node(*id)
-            && !descends_from_node(stat.group)
-            && !is_in_container(*id)
-        {
+        if ticks == 0 {
+            continue;
+        }
+
+        let is_started_by_node =
+            descends_from(after, *id, node) || descends_from(after, stat.group, node);
+        if !is_started_by_node && !is_in_container(*id) {
             *sums.entry(stat.name.clone()).or_default() += ticks;
         }
     }
+
     sums
+}
+
+/// Returns `true` if the process `ancestor` started the process `id`, directly or indirectly.
+fn descends_from(processes: &ProcessStats, id: u32, ancestor: u32) -> bool {
+    iter::successors(Some(id), |id| Some(processes.get(id)?.parent))
+        .skip(1)
+        .take(MAX_DEPTH)
+        .any(|parent| parent == ancestor)
 }
 
 fn is_in_container(id: u32) -> bool {
@@ -111,22 +130,31 @@ fn is_in_container(id: u32) -> bool {
     ["/docker-", "/docker/", "/libpod"].iter().any(|part| groups.contains(part))
 }
 
+/// Reads the process table, which is empty on a system without `/proc`.
 fn read_processes() -> ProcessStats {
-    let read = |entry: fs::DirEntry| {
-        let id = entry.file_name().to_str()?.parse().ok()?;
-        Some((id, parse_stat(&fs::read_to_string(entry.path().join("stat")).ok()?)?))
-    };
-    fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
+    let Ok(entries) = fs::read_dir("/proc") else { return ProcessStats::new() };
+    entries.flatten().filter_map(|entry| read_process(&entry)).collect()
+}
+
+/// Reads an entry of `/proc`; `None` if it is not a process, or if the process has just exited.
+fn read_process(entry: &fs::DirEntry) -> Option<(u32, ProcessStat)> {
+    let id = entry.file_name().to_str()?.parse().ok()?;
+    let stat = fs::read_to_string(entry.path().join("stat")).ok()?;
+    Some((id, parse_stat(&stat)?))
 }
 
 /// Parses the fields 2, 4, 5, 14 and 15 of `proc_pid_stat(5)`.
 fn parse_stat(stat: &str) -> Option<ProcessStat> {
-    let (name, fields) = stat.split_once('(')?.1.rsplit_once(')')?;
+    // The name may contain parentheses itself, so it ends at the last one.
+    let (_id, rest) = stat.split_once('(')?;
+    let (name, fields) = rest.rsplit_once(')')?;
+
     let mut fields = fields.split_ascii_whitespace();
     let parent = fields.nth(1)?.parse().ok()?;
     let group = fields.next()?.parse().ok()?;
-    let user: u64 = fields.nth(8)?.parse().ok()?;
-    let ticks = user.saturating_add(fields.next()?.parse().ok()?);
+    let user_ticks: u64 = fields.nth(8)?.parse().ok()?;
+    let system_ticks: u64 = fields.next()?.parse().ok()?;
+    let ticks = user_ticks.saturating_add(system_ticks);
 
     // Threads of the kernel carry a number after a slash.
     let name = name.split('/').next()?.replace(char::is_control, "");

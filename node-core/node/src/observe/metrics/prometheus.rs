@@ -1,4 +1,7 @@
 //! Text format of Prometheus, version 0.0.4.
+//!
+//! A node formats its own metrics as one page, in the base units that Prometheus expects (seconds,
+//! bytes, ratios). The pages of several nodes can be merged into one page for the whole cluster.
 
 use std::{
     collections::BTreeMap,
@@ -16,8 +19,30 @@ use covey_types::{
 const EDGES_MS: [f64; 14] =
     [0.01, 0.1, 0.5, 1.0, 2.5, 5.0, 10.0, 25.0, 50.0, 100.0, 250.0, 1_000.0, 5_000.0, 30_000.0];
 
-/// Counter: its name, its description, and the function that reads its value.
-type PrometheusCounter = (&'static str, &'static str, fn(&AgentMeasure) -> u64);
+/// Counter that is exported for every agent.
+struct AgentCounter {
+    name: &'static str,
+    doc: &'static str,
+    read: fn(&AgentMeasure) -> u64,
+}
+
+const AGENT_COUNTERS: [AgentCounter; 3] = [
+    AgentCounter {
+        name: "covey_agent_messages_total",
+        doc: "Messages handled by the current instance of the agent.",
+        read: |agent| agent.calls,
+    },
+    AgentCounter {
+        name: "covey_agent_failures_total",
+        doc: "Failed messages of the current instance of the agent.",
+        read: |agent| agent.failed,
+    },
+    AgentCounter {
+        name: "covey_agent_ends_total",
+        doc: "Unexpected exits of the agent on this node.",
+        read: |agent| agent.crashes,
+    },
+];
 
 /// Formats the latest metrics, and the counters since the start of the node.
 pub(super) fn text(
@@ -27,55 +52,19 @@ pub(super) fn text(
     latency: &BTreeMap<Name, Histogram>,
 ) -> String {
     let mut text = PrometheusText::default();
+
     text.head("covey_build_info", "The version of Covey, and the id of the node.", "gauge");
     let node = me.to_string();
     let build = [("version", env!("CARGO_PKG_VERSION")), ("id", &node)];
     text.line("covey_build_info", &build, 1.0);
-    for metric in Metric::ALL.iter().copied().filter(|metric| metric.kind() == MetricKind::Value) {
-        let (name, scale) = name_of(metric);
-        let values: Vec<(&Subject, f32)> = latest
-            .iter()
-            .flat_map(|(subject, values)| {
-                values.iter().map(move |(sample_metric, value)| (subject, *sample_metric, *value))
-            })
-            .filter(|(_, sample_metric, _)| *sample_metric == metric)
-            .map(|(subject, _, value)| (subject, value))
-            .collect();
-        if values.is_empty() {
-            continue;
-        }
-        text.head(&name, metric.doc(), "gauge");
-        for (subject, value) in values {
-            let agent = subject.agent().map(|name| ("agent", name.as_str()));
-            let labels: Vec<(&str, &str)> = agent.into_iter().collect();
-            text.line(&name, &labels, f64::from(value) * scale);
-        }
+
+    for metric in Metric::ALL.iter().filter(|metric| metric.kind() == MetricKind::Value) {
+        text.built_in_metric(*metric, latest);
     }
     text.own_metrics(latest);
-    let counters: [PrometheusCounter; 3] = [
-        (
-            "covey_agent_messages_total",
-            "Messages handled by the current instance of the agent.",
-            |agent| agent.calls,
-        ),
-        (
-            "covey_agent_failures_total",
-            "Failed messages of the current instance of the agent.",
-            |agent| agent.failed,
-        ),
-        ("covey_agent_ends_total", "Unexpected exits of the agent on this node.", |agent| {
-            agent.crashes
-        }),
-    ];
-    for (name, doc, read_value) in counters {
-        if !agents.is_empty() {
-            text.head(name, doc, "counter");
-        }
-        for agent in agents {
-            text.line(name, &[("agent", agent.name.as_str())], float(read_value(agent)));
-        }
-    }
+    text.agent_counters(agents);
     text.latency_histograms(latency);
+
     text.0
 }
 
@@ -94,9 +83,11 @@ fn name_of(metric: Metric) -> (String, f64) {
         MetricSubject::Node => "node_",
         MetricSubject::Agent => "",
     };
+
     (format!("covey_{prefix}{}{unit}", metric.name()), scale)
 }
 
+/// Page of metrics that is being written.
 #[derive(Debug, Default)]
 pub(crate) struct PrometheusText(pub(crate) String);
 
@@ -112,19 +103,22 @@ impl PrometheusText {
         self.line(name, &[], float(value));
     }
 
-    /// Merges pages, each given after the name of its node. The format demands that a metric is
-    /// declared once, and that all of its samples follow.
+    /// Merges pages, given as pairs of a node's name and its page, and labels each sample with its
+    /// node. The format demands that a metric is declared once, and that all of its samples follow.
     pub(crate) fn merge(pages: &[(String, String)]) -> Self {
         let mut families: BTreeMap<&str, Self> = BTreeMap::new();
         for (node, page) in pages {
             let node = escaped(node, true);
             let mut name = "";
             let mut is_declared = false;
+
             for line in page.lines() {
+                // A `HELP` line begins the next metric, which an earlier page may have declared.
                 if let Some(help) = line.strip_prefix("# HELP ") {
                     name = help.split(' ').next().unwrap_or_default();
                     is_declared = families.contains_key(name);
                 }
+
                 let family = families.entry(name).or_default();
                 if line.starts_with('#') {
                     if !is_declared {
@@ -137,6 +131,7 @@ impl PrometheusText {
                 }
             }
         }
+
         Self(families.into_values().map(|family| family.0).collect())
     }
 
@@ -151,42 +146,86 @@ impl PrometheusText {
         self.write(format_args!("{close} {value}\n"));
     }
 
-    /// Writes the metrics that agents report themselves; their names are labels.
-    fn own_metrics(&mut self, latest: &[(Subject, Vec<(Metric, f32)>)]) {
-        const NAME: &str = "covey_agent_metric";
-        let values = latest.iter().flat_map(|(subject, values)| {
-            let custom_values =
-                values.iter().filter(|(metric, _)| matches!(metric, Metric::Own(_)));
-            custom_values
-                .filter_map(move |(metric, value)| Some((subject.agent()?, metric, *value)))
-        });
-        for (index, (agent, metric, value)) in values.enumerate() {
-            if index == 0 {
-                self.head(NAME, "Metrics that agents report themselves.", "gauge");
+    /// Writes a built-in metric as a gauge, with a sample for each subject that has a value.
+    fn built_in_metric(&mut self, metric: Metric, latest: &[(Subject, Vec<(Metric, f32)>)]) {
+        let mut samples = Vec::new();
+        for (subject, values) in latest {
+            for (sample_metric, value) in values {
+                if *sample_metric == metric {
+                    samples.push((subject, *value));
+                }
             }
-            let labels = [("agent", agent.as_str()), ("name", metric.name())];
-            self.line(NAME, &labels, f64::from(value));
+        }
+        if samples.is_empty() {
+            return;
+        }
+
+        let (name, scale) = name_of(metric);
+        self.head(&name, metric.doc(), "gauge");
+        for (subject, value) in samples {
+            let agent_label = subject.agent().map(|agent| ("agent", agent.as_str()));
+            self.line(&name, agent_label.as_slice(), f64::from(value) * scale);
         }
     }
 
+    /// Writes the metrics that agents report themselves; their names are labels.
+    fn own_metrics(&mut self, latest: &[(Subject, Vec<(Metric, f32)>)]) {
+        const NAME: &str = "covey_agent_metric";
+
+        let mut is_declared = false;
+        for (subject, values) in latest {
+            let Some(agent) = subject.agent() else { continue };
+
+            for (metric, value) in values {
+                if !matches!(metric, Metric::Own(_)) {
+                    continue;
+                }
+
+                if !is_declared {
+                    self.head(NAME, "Metrics that agents report themselves.", "gauge");
+                    is_declared = true;
+                }
+                let labels = [("agent", agent.as_str()), ("name", metric.name())];
+                self.line(NAME, &labels, f64::from(*value));
+            }
+        }
+    }
+
+    fn agent_counters(&mut self, agents: &[AgentMeasure]) {
+        if agents.is_empty() {
+            return;
+        }
+
+        for AgentCounter { name, doc, read } in AGENT_COUNTERS {
+            self.head(name, doc, "counter");
+            for agent in agents {
+                self.line(name, &[("agent", agent.name.as_str())], float(read(agent)));
+            }
+        }
+    }
+
+    /// Writes a histogram of the response times of each agent, in seconds.
     fn latency_histograms(&mut self, latency: &BTreeMap<Name, Histogram>) {
         const NAME: &str = "covey_agent_answer_seconds";
         if latency.is_empty() {
             return;
         }
+
         self.head(
             NAME,
             "Response time of the agent: from the delivery of a message, or the arrival of a request.",
             "histogram",
         );
+
         for (agent, histogram) in latency {
             let agent = agent.as_str();
             let bucket = format!("{NAME}_bucket");
-            for edge in EDGES_MS {
-                let below = histogram.at_most(nanos(edge));
-                let edge = (edge / 1_000.0).to_string();
-                self.line(&bucket, &[("agent", agent), ("le", &edge)], float(below));
+            for edge_ms in EDGES_MS {
+                let below = histogram.at_most(nanos(edge_ms));
+                let edge_s = (edge_ms / 1_000.0).to_string();
+                self.line(&bucket, &[("agent", agent), ("le", &edge_s)], float(below));
             }
+
             self.line(&bucket, &[("agent", agent), ("le", "+Inf")], float(histogram.count()));
             let sum = float(histogram.sum()) / 1e9;
             self.line(&format!("{NAME}_sum"), &[("agent", agent)], sum);
@@ -196,10 +235,11 @@ impl PrometheusText {
 
     fn write(&mut self, arguments: fmt::Arguments<'_>) {
         // Writing to a string cannot fail.
-        let _result = self.0.write_fmt(arguments);
+        let _ = self.0.write_fmt(arguments);
     }
 }
 
+/// Escapes a text. Quotes must be escaped in the value of a label, but not in a `HELP` line.
 fn escaped(text: &str, escape_quotes: bool) -> String {
     let text = text.replace('\\', "\\\\").replace('\n', "\\n");
     if escape_quotes { text.replace('"', "\\\"") } else { text }

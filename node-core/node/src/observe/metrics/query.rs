@@ -1,4 +1,8 @@
 //! Queries for the metrics of a node.
+//!
+//! These are the messages by which one member reads the metrics of another. A node also keeps
+//! copies of the histories of some other members, and answers for them while they are down. A long
+//! time series is returned in pages.
 
 use std::{ops::Range, time::Duration};
 
@@ -63,7 +67,8 @@ impl MetricsWindow {
 
     /// Returns the first second of the step that contains `second`.
     pub(crate) fn start_of_step(self, second: u64) -> u64 {
-        second - second.saturating_sub(self.from) % u64::from(self.step.max(1))
+        let seconds_into_step = second.saturating_sub(self.from) % u64::from(self.step.max(1));
+        second - seconds_into_step
     }
 
     /// Iterates over the first seconds of the steps.
@@ -105,6 +110,7 @@ impl SeriesSources {
 /// The single instance of a service counts as its first replica.
 pub(crate) fn replica_number(source: &MetricSource, service: &Name) -> Option<u32> {
     let MetricSource::Agent(name) = source else { return None };
+
     match name.as_str().strip_prefix(service.as_str())? {
         "" => Some(1),
         suffix => suffix.strip_prefix('.')?.parse().ok(),

@@ -1,4 +1,7 @@
 //! Metrics that agents report themselves.
+//!
+//! An agent may report a value at any time. The latest value is kept here, and the collection task
+//! adds it to the agent's sample every second until it expires.
 
 use std::{
     collections::BTreeMap,
@@ -15,6 +18,7 @@ pub(super) struct ReportedMetrics(BTreeMap<Name, BTreeMap<ShortName, MetricRepor
 /// Latest value of a metric.
 #[derive(Clone, Copy, Debug)]
 struct MetricReport {
+    /// Instance of the agent that reported the value. Other instances do not inherit it.
     epoch: Epoch,
     value: f32,
     at: Instant,
@@ -49,6 +53,7 @@ impl ReportedMetrics {
         if reports.len() >= Self::MAX_METRICS && !reports.contains_key(&name) {
             return Err(TooManyMetrics);
         }
+
         reports.insert(name, MetricReport { epoch, value, at });
         Ok(())
     }
@@ -60,11 +65,13 @@ impl ReportedMetrics {
         epoch: Epoch,
         now: Instant,
     ) -> impl Iterator<Item = (Metric, f32)> {
-        let reports = self.0.get(agent).into_iter().flatten();
-        let valid = reports.filter(move |(_, report)| {
-            report.epoch == epoch && now.duration_since(report.at) < Self::VALIDITY
-        });
-        valid.map(|(name, report)| (Metric::Own(*name), report.value))
+        self.0
+            .get(agent)
+            .into_iter()
+            .flatten()
+            .filter(move |(_, report)| report.epoch == epoch)
+            .filter(move |(_, report)| now.duration_since(report.at) < Self::VALIDITY)
+            .map(|(name, report)| (Metric::Own(*name), report.value))
     }
 
     /// Drops names whose series have ended.

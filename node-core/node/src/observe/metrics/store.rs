@@ -1,4 +1,8 @@
 //! All metrics that a node has: its recorder, its history, and copies of other histories.
+//!
+//! The recorder keeps the latest minutes in memory, second by second. Every ten seconds it
+//! completes a *slice*, a summary that is appended to the history on disk. A query combines both,
+//! so that it also sees the measurements that have not been written yet.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -17,11 +21,12 @@ use super::{
 };
 use crate::rpc::MAX_BODY_LEN;
 
-/// Slices that wait for a disk that refuses writes: fifteen minutes. Older ones are dropped.
+/// Maximum number of slices that wait while the disk refuses writes: fifteen minutes. Older slices
+/// are dropped.
 const MAX_UNWRITTEN: usize = 90;
 /// Bytes of records after which a response ends.
 const PAGE_LEN: usize = MAX_BODY_LEN / 2;
-/// Workloads that are selected by their CPU time, and again by their memory.
+/// Number of workloads that are selected by their CPU time, and again by their memory.
 const TOP_WORKLOADS: usize = 8;
 
 /// Metrics in memory and on disk. All methods may block.
@@ -90,7 +95,9 @@ impl MetricStore {
         recent.unwritten.drain(..excess);
 
         while let Some(slice) = recent.unwritten.front().cloned() {
-            if let Err(error) = MutexGuard::unlocked(&mut recent, || self.history.append(&slice)) {
+            // The lock is released during the write, so that a slow disk does not block readers.
+            let appended = MutexGuard::unlocked(&mut recent, || self.history.append(&slice));
+            if let Err(error) = appended {
                 if !was_failing {
                     tracing::warn!(%error, "cannot store metrics");
                 }
@@ -112,14 +119,15 @@ impl MetricStore {
             BTreeSet::new()
         };
         let is_selected = |source: &MetricSource| query.sources.has(source) || top.contains(source);
-        let points_each = u64::from(query.window.count) * query.metrics.len().max(1) as u64;
+        let points_per_source = u64::from(query.window.count) * query.metrics.len().max(1) as u64;
 
+        // Beyond the limit, records are only counted, so that the refusal can state the full size.
         let mut sources = BTreeSet::new();
         let mut points = 0;
         let mut steps = BTreeMap::new();
         self.visit(query, is_selected, |record| {
             sources.extend(record.sources.keys().cloned());
-            points = points_each.saturating_mul(sources.len() as u64);
+            points = points_per_source.saturating_mul(sources.len() as u64);
             if points <= MetricResponse::MAX_POINTS {
                 let start = query.window.start_of_step(record.at);
                 steps.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
@@ -129,16 +137,7 @@ impl MetricStore {
             return Ok(MetricResponse::TooMuch { points, max: MetricResponse::MAX_POINTS });
         }
 
-        let mut records = Vec::new();
-        let mut len = 0;
-        for record in steps.into_values().filter(|record| record.at >= query.page_from) {
-            len += wire::to_bytes(&record).map_err(io::Error::other)?.len();
-            if len > PAGE_LEN && !records.is_empty() {
-                return Ok(MetricResponse::Series { records, next: Some(record.at) });
-            }
-            records.push(record);
-        }
-        Ok(MetricResponse::Series { records, next: None })
+        page(steps, query.page_from)
     }
 
     /// Returns the agents, jobs and programs that used the most CPU time or memory in the window.
@@ -148,13 +147,15 @@ impl MetricStore {
 
         let mut top = BTreeSet::new();
         for metric in [Metric::AgentCpu, Metric::AgentMemory] {
-            let sources = whole.sources.keys();
-            let mut usages: Vec<_> = sources
+            let mut usages: Vec<_> = whole
+                .sources
+                .keys()
                 .filter_map(|source| Some((whole.point(source, metric)?.sum, source)))
                 .collect();
             usages.sort_by(|(left, _), (right, _)| right.total_cmp(left));
             top.extend(usages.into_iter().take(TOP_WORKLOADS).map(|(_, source)| source.clone()));
         }
+
         Ok(top)
     }
 
@@ -172,13 +173,15 @@ impl MetricStore {
                 visit(record);
             }
         };
+
         if query.node != self.me {
             return self.copies.of(query.node).visit(&span, visit_selected);
         }
 
         let recent = self.recent.lock();
         let step = u64::from(query.window.step.max(1));
-        // Steps that divide slices need the seconds in memory.
+
+        // A step that is not a whole number of slices needs single seconds, which only memory has.
         if !step.is_multiple_of(Recorder::SLICE_SECONDS)
             && let Some(live) = recent.recorder.span()
         {
@@ -188,6 +191,7 @@ impl MetricStore {
                 visit_selected(recent.recorder.summarise(from..until, &is_selected));
                 from = until;
             }
+
             drop(recent);
             return self.history.visit(&(span.start..live.start), visit_selected);
         }
@@ -196,15 +200,34 @@ impl MetricStore {
         slices.extend(recent.recorder.open_slice(&is_selected));
         drop(recent);
 
-        // These slices may reach the disk while it is read.
+        // These slices may reach the disk while it is read, and must not be visited twice.
         let in_memory: BTreeSet<u64> = slices.iter().map(|slice| slice.at).collect();
-        slices.into_iter().for_each(&mut visit_selected);
+        for slice in slices {
+            visit_selected(slice);
+        }
+
         self.history.visit(&span, |record| {
             if !in_memory.contains(&record.at) {
                 visit_selected(record);
             }
         })
     }
+}
+
+/// Returns the steps from the second `from` on that fit into one response.
+fn page(steps: BTreeMap<u64, MetricRecord>, from: u64) -> io::Result<MetricResponse> {
+    let mut records = Vec::new();
+    let mut len = 0;
+    for record in steps.into_values().filter(|record| record.at >= from) {
+        len += wire::to_bytes(&record).map_err(io::Error::other)?.len();
+        // A page takes at least one record, or the reader would never advance.
+        if len > PAGE_LEN && !records.is_empty() {
+            return Ok(MetricResponse::Series { records, next: Some(record.at) });
+        }
+        records.push(record);
+    }
+
+    Ok(MetricResponse::Series { records, next: None })
 }
 
 /// Removes the sources and metrics that a query does not ask for.
@@ -220,11 +243,13 @@ fn select(
         }
 
         summary.points.retain(|metric, _| {
-            query.metrics.contains(metric) || query.own && matches!(metric, Metric::Own(_))
+            let is_custom = matches!(metric, Metric::Own(_));
+            query.metrics.contains(metric) || (query.own && is_custom)
         });
         if !has_percentiles {
             summary.latency = Histogram::default();
         }
+
         !summary.is_empty()
     });
 }

@@ -1,4 +1,8 @@
 //! Metrics of the traffic that the gateways count.
+//!
+//! Requests are counted where they enter the cluster, but belong in the metrics of the agent that
+//! they are meant for. Once a second, the collection task moves them from the traffic table into
+//! its samples.
 
 use std::{collections::BTreeMap, time::Instant};
 
@@ -41,12 +45,15 @@ pub(super) fn add_traffic(
         let traffic = unrecorded.remove(&agent.name).unwrap_or_default();
         add_values(&mut sample.values, agent.kind, &traffic.counts, load.connections);
         vitals.readings.extend(error_reading(&agent.name, &load));
+
         if !traffic.latency.is_empty() {
             sample.latency.get_or_insert_default().merge(&traffic.latency);
             agent.latency.get_or_insert_default().merge(&traffic.latency);
         }
     }
 
+    // The remaining agents do not run here. If this node records their requests in place of a host,
+    // it also has to raise the alert about their errors.
     for (agent, load) in &loads {
         if load.is_adopted && load.minute.errors() > 0 && !excluded.has(agent) {
             vitals.readings.extend(error_reading(agent, load));
@@ -54,11 +61,16 @@ pub(super) fn add_traffic(
         }
     }
 
-    for (agent, traffic) in unrecorded.into_iter().filter(|(agent, _)| !excluded.has(agent)) {
+    for (agent, traffic) in unrecorded {
+        if excluded.has(&agent) {
+            continue;
+        }
+
         let kind = if traffic.counts.tokens > 0 { AgentKind::Model } else { AgentKind::Web };
         let connections = loads.get(&agent).map_or(0, |load| load.connections);
         let mut values = Vec::new();
         add_values(&mut values, kind, &traffic.counts, connections);
+
         let latency = Some(traffic.latency);
         samples.push(Sample { source: MetricSource::Agent(agent), values, latency });
     }
@@ -73,17 +85,21 @@ fn add_values(
 ) {
     if kind.serves_requests() {
         values.push((Metric::AgentRequests, to_f32(counts.requests())));
-        let classes = CLASSES.into_iter().zip(counts.responses);
-        values.extend(classes.map(|((metric, _), count)| (metric, to_f32(count))));
+        for ((metric, _), count) in CLASSES.into_iter().zip(counts.responses) {
+            values.push((metric, to_f32(count)));
+        }
+
         let errors = to_f32(counts.errors());
         match values.iter_mut().find(|(metric, _)| *metric == Metric::AgentErrors) {
             Some((_, failed_messages)) => *failed_messages += errors,
             None => values.push((Metric::AgentErrors, errors)),
         }
     }
+
     if kind.has_connections() {
         values.push((Metric::AgentConnections, to_f32(connections.into())));
     }
+
     if kind == AgentKind::Model {
         values.push((Metric::AgentTokens, to_f32(counts.tokens)));
     }
@@ -92,15 +108,18 @@ fn add_values(
 /// Returns the percentage of failed requests in the last minute; `None` for too few requests.
 fn error_reading(agent: &Name, load: &AgentLoad) -> Option<(AlertRule, Subject, Option<f32>)> {
     let requests = load.minute.requests();
-    (requests >= AlertRule::MIN_CALLS).then(|| {
-        let percent = to_f32(load.minute.errors()) / to_f32(requests) * 100.0;
-        (AlertRule::Errors, Subject::Agent(agent.clone()), Some(percent))
-    })
+    if requests < AlertRule::MIN_CALLS {
+        return None;
+    }
+
+    let percent = to_f32(load.minute.errors()) / to_f32(requests) * 100.0;
+    Some((AlertRule::Errors, Subject::Agent(agent.clone()), Some(percent)))
 }
 
 /// Formats the counts of the requests that entered by this node, for Prometheus.
 pub(super) fn prometheus_counters(totals: &BTreeMap<Name, TrafficCounts>) -> String {
     const NAME: &str = "covey_gateway_responses_total";
+
     let mut text = PrometheusText::default();
     if !totals.is_empty() {
         text.head(NAME, "Responses to requests that entered the cluster by this node.", "counter");
@@ -110,6 +129,7 @@ pub(super) fn prometheus_counters(totals: &BTreeMap<Name, TrafficCounts>) -> Str
             text.line(NAME, &[("agent", agent.as_str()), ("class", class)], float(count));
         }
     }
+
     text.0
 }
 

@@ -1,4 +1,8 @@
 //! Export of spans to an OpenTelemetry collector, over HTTP with JSON.
+//!
+//! While the setting `traces.endpoint` names a collector, a background task sends it the new spans
+//! of this node in batches. A batch that fails for a temporary reason is sent again. New spans wait
+//! in a bounded queue meanwhile.
 
 use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
 
@@ -35,10 +39,12 @@ pub(crate) async fn export(
     requests: RequestQueue,
     inputs: mpsc::Sender<Input>,
 ) {
+    // The current batch, which stays here until it needs no further attempt.
     let mut spans = Vec::new();
     loop {
         let collector = values.borrow_and_update().trace_endpoint.clone();
         traces.set_exported(collector.origin().is_some());
+
         let next_export = async {
             match collector.origin() {
                 Some(origin) => {
@@ -48,6 +54,7 @@ pub(crate) async fn export(
                 None => pending().await,
             }
         };
+
         tokio::select! {
             () = inputs.closed() => return,
             changed = values.changed() => if changed.is_err() { return },
@@ -63,6 +70,7 @@ pub(crate) async fn export(
     }
 }
 
+/// Takes the next batch from the queue, and warns if the queue has overflowed.
 fn take_spans(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
     let OutgoingSpans { spans, dropped } = traces.take_outgoing();
     if dropped > 0 {
@@ -73,19 +81,25 @@ fn take_spans(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
 
 /// Sends spans to a collector; returns `false` if they have to be sent again.
 async fn send(origin: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQueue) -> bool {
-    let names = |node: &Node| node.nodes().into_iter().map(|node| (node.id, node.name)).collect();
     // The read fails only while the node stops. The ids then stand in for the names.
-    let names: BTreeMap<NodeId, String> = requests.read(names).await.unwrap_or_default();
+    let names = requests.read(node_names).await.unwrap_or_default();
+
     let url = format!("{origin}/v1/traces");
     let headers = [("Content-Type", "application/json")];
     let request = http_client::post(&url, &headers, otlp::document(spans, &names).to_string());
+
     let (reason, is_retryable) = match timeout(TIMEOUT, request).await {
         Ok(Ok(status)) if status.is_success() => return true,
         Ok(Ok(status)) => (status.to_string(), RETRYABLE.contains(&status)),
         Ok(Err(error)) => (error.to_string(), true),
         Err(_elapsed) => ("no answer in time".to_owned(), true),
     };
+
     let count = spans.len();
     tracing::warn!(collector = origin, reason, count, is_retryable, "spans were not accepted");
     !is_retryable
+}
+
+fn node_names(node: &Node) -> BTreeMap<NodeId, String> {
+    node.nodes().into_iter().map(|member| (member.id, member.name)).collect()
 }

@@ -22,29 +22,37 @@ pub(super) fn document(spans: &[(TraceId, TraceSpan)], names: &BTreeMap<NodeId, 
     for (trace, span) in spans {
         services.entry((&span.agent, span.node)).or_default().push(encode(*trace, span));
     }
-    let resource = |((agent, node), spans): ((&Name, NodeId), Vec<Value>)| {
+
+    let mut resources = Vec::new();
+    for ((agent, node), spans) in services {
         let host = names.get(&node).cloned().unwrap_or_else(|| node.short());
         let attributes = [
-            ("service.name", agent.to_string()),
-            ("host.id", node.to_string()),
-            ("host.name", host),
+            attribute("service.name", agent.as_str()),
+            attribute("host.id", &node.to_string()),
+            attribute("host.name", &host),
         ];
-        let attribute =
-            |(key, value): (&str, String)| json!({ "key": key, "value": { "stringValue": value } });
-        json!({
-            "resource": { "attributes": attributes.map(attribute) },
+        resources.push(json!({
+            "resource": { "attributes": attributes },
             "scopeSpans": [{
                 "scope": { "name": "covey", "version": env!("CARGO_PKG_VERSION") },
                 "spans": spans,
             }],
-        })
-    };
-    json!({ "resourceSpans": services.into_iter().map(resource).collect::<Vec<_>>() })
+        }));
+    }
+
+    json!({ "resourceSpans": resources })
+}
+
+fn attribute(key: &str, value: &str) -> Value {
+    json!({ "key": key, "value": { "stringValue": value } })
 }
 
 fn encode(trace: TraceId, span: &TraceSpan) -> Value {
-    let nanoseconds = |us: u64| (u128::from(us) * 1_000).to_string();
-    let status = span.error.as_ref().map(|error| json!({ "code": ERROR, "message": error }));
+    let status = match &span.error {
+        Some(error) => json!({ "code": ERROR, "message": error }),
+        None => json!({}),
+    };
+
     json!({
         "traceId": trace,
         "spanId": span.id,
@@ -53,8 +61,13 @@ fn encode(trace: TraceId, span: &TraceSpan) -> Value {
         "kind": SERVER,
         "startTimeUnixNano": nanoseconds(span.start_us),
         "endTimeUnixNano": nanoseconds(span.start_us.saturating_add(span.duration_us)),
-        "status": status.unwrap_or_else(|| json!({})),
+        "status": status,
     })
+}
+
+/// Converts microseconds to nanoseconds. OTLP encodes 64-bit integers as strings.
+fn nanoseconds(us: u64) -> String {
+    (u128::from(us) * 1_000).to_string()
 }
 
 #[cfg(test)]

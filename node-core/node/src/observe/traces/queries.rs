@@ -1,4 +1,7 @@
 //! Queries for the traces that a node has measured.
+//!
+//! The spans of one trace are spread over several nodes, whose clocks differ. Each response carries
+//! the clock of its sender, so that the asking node can put all spans on its own timeline.
 
 use std::{future::ready, time::Duration};
 
@@ -70,6 +73,7 @@ impl<T> TraceResponse<T> {
 pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
     let list_traces = traces.clone();
     rpc.register(move |_, TracesQuery| ready(Some(TraceResponse::new(list_traces.newest()))));
+
     let traces = traces.clone();
     rpc.register(move |_, SpansQuery { trace }| {
         ready(Some(TraceResponse::new(traces.spans(trace))))
@@ -79,6 +83,7 @@ pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
 /// Returns the offset of another clock in microseconds; zero if the round trip explains the
 /// difference.
 fn offset_us(peer_us: u64, sent_us: u64, round_trip: Duration) -> i64 {
+    // The peer is assumed to have read its clock halfway through the round trip.
     let half = i64::try_from(round_trip.as_micros() / 2).unwrap_or(i64::MAX);
     let offset = peer_us.cast_signed().saturating_sub(sent_us.cast_signed()).saturating_sub(half);
     if offset.saturating_abs() > half { offset } else { 0 }

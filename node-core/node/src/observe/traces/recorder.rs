@@ -1,4 +1,8 @@
 //! Spans that this node measured.
+//!
+//! A caller begins an `OpenSpan` before it sends a message, and ends it when the response has
+//! arrived. Finished spans are kept in memory, grouped by trace. If an OpenTelemetry collector is
+//! configured, they are also queued for export.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -59,6 +63,7 @@ struct TracesState {
     order: VecDeque<TraceId>,
     /// Number of spans in `traces`.
     count: usize,
+    /// Rate limiter for the traces that this node begins.
     new_traces: Bucket,
     /// Spans that wait for the collector; `None` without a collector.
     outgoing: Option<OutgoingSpans>,
@@ -103,7 +108,12 @@ impl Traces {
     pub(crate) fn begin(&self) -> Option<OpenSpan> {
         let now = self.0.started.elapsed().saturating_nanos();
         let is_admitted = self.0.state.lock().new_traces.take(now, &NEW_TRACES, 1) == 1;
-        if is_admitted { OpenSpan::begin(TraceId(entropy::bytes().ok()?), None) } else { None }
+        if !is_admitted {
+            return None;
+        }
+
+        let trace = TraceId(entropy::bytes().ok()?);
+        OpenSpan::begin(trace, None)
     }
 
     /// Ends a span of `agent` on `node`, and stores it.
@@ -126,17 +136,20 @@ impl Traces {
             duration_us: started_at.elapsed().saturating_micros(),
             error: error.map(shorten),
         };
+
         self.0.state.lock().store(context.trace, span);
     }
 
     /// Summarizes the newest traces.
     pub(crate) fn newest(&self) -> Vec<TraceSummary> {
         let state = self.0.state.lock();
-        let summary = |trace: &TraceId| {
-            let spans = state.traces.get(trace)?.iter();
-            spans.map(|span| TraceSummary::from_span(*trace, span)).reduce(TraceSummary::merged)
-        };
-        state.order.iter().rev().take(MAX_SUMMARIES).filter_map(summary).collect()
+        state
+            .order
+            .iter()
+            .rev()
+            .take(MAX_SUMMARIES)
+            .filter_map(|trace| state.summary(*trace))
+            .collect()
     }
 
     /// Returns the spans of a trace; none if the trace is unknown.
@@ -147,8 +160,11 @@ impl Traces {
     /// Turns the queue of spans for the collector on or off. Turning it off drops the queued spans.
     pub(super) fn set_exported(&self, is_exported: bool) {
         let mut state = self.0.state.lock();
-        let queued_spans = state.outgoing.take().unwrap_or_default();
-        state.outgoing = is_exported.then_some(queued_spans);
+        if !is_exported {
+            state.outgoing = None;
+        } else if state.outgoing.is_none() {
+            state.outgoing = Some(OutgoingSpans::default());
+        }
     }
 
     /// Takes the spans that wait for the collector.
@@ -158,15 +174,22 @@ impl Traces {
 }
 
 impl TracesState {
+    /// Summarizes the spans of a trace; `None` if the trace is unknown.
+    fn summary(&self, trace: TraceId) -> Option<TraceSummary> {
+        let spans = self.traces.get(&trace)?;
+        spans.iter().map(|span| TraceSummary::from_span(trace, span)).reduce(TraceSummary::merged)
+    }
+
     /// Stores a span. Beyond the capacity, the oldest trace is evicted as a whole.
     fn store(&mut self, trace: TraceId, span: TraceSpan) {
-        match &mut self.outgoing {
-            Some(OutgoingSpans { spans, .. }) if spans.len() < MAX_OUTGOING => {
-                spans.push((trace, span.clone()));
+        if let Some(outgoing) = &mut self.outgoing {
+            if outgoing.spans.len() < MAX_OUTGOING {
+                outgoing.spans.push((trace, span.clone()));
+            } else {
+                outgoing.dropped += 1;
             }
-            Some(OutgoingSpans { dropped, .. }) => *dropped += 1,
-            None => {}
         }
+
         // Most traces have a single span, and an empty vector would grow to four at once.
         let spans = self.traces.entry(trace).or_insert_with(|| Vec::with_capacity(1));
         if spans.is_empty() {
@@ -175,8 +198,10 @@ impl TracesState {
         if spans.len() >= MAX_SPANS_OF_TRACE {
             return;
         }
+
         spans.push(span);
         self.count += 1;
+
         while (self.count > MAX_SPANS || self.order.len() > MAX_TRACES)
             && let Some(oldest) = self.order.pop_front()
         {

@@ -16,7 +16,7 @@ pub struct TraceSpan {
     /// Operation, such as `GET /photos`, `agent.call greet` or `task 17`.
     pub name: String,
     pub agent: Name,
-    /// Node that ran the agent; without a known one, the node that sent the message.
+    /// Node that ran the agent or, if that is unknown, the node that sent the message.
     pub node: NodeId,
     /// Start in microseconds since the Unix epoch.
     pub start_us: u64,
@@ -48,19 +48,28 @@ pub struct TraceSummary {
 impl TraceSummary {
     /// Summarizes a single span.
     pub(super) fn from_span(trace: TraceId, span: &TraceSpan) -> Self {
-        let TraceSpan { start_us, duration_us, .. } = *span;
-        let errors = span.error.is_some().into();
-        let agent = Some(span.agent.clone());
-        Self { trace, name: span.name.clone(), start_us, duration_us, spans: 1, errors, agent }
+        Self {
+            trace,
+            name: span.name.clone(),
+            start_us: span.start_us,
+            duration_us: span.duration_us,
+            spans: 1,
+            errors: span.error.is_some().into(),
+            agent: Some(span.agent.clone()),
+        }
     }
 
     /// Combines two summaries of different spans of a trace.
     pub(crate) fn merged(self, other: Self) -> Self {
-        let end_of = |summary: &Self| summary.start_us.saturating_add(summary.duration_us);
-        let end = end_of(&self).max(end_of(&other));
+        let end = self.end_us().max(other.end_us());
         let spans = self.spans.saturating_add(other.spans);
         let errors = self.errors.saturating_add(other.errors);
+
         let first = if other.start_us < self.start_us { other } else { self };
         Self { duration_us: end.saturating_sub(first.start_us), spans, errors, ..first }
+    }
+
+    fn end_us(&self) -> u64 {
+        self.start_us.saturating_add(self.duration_us)
     }
 }

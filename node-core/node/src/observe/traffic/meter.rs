@@ -1,4 +1,7 @@
 //! Counters of the requests that enter the cluster by this node.
+//!
+//! The gateway times each request with a `PendingCount`, and counts its response in the meter of
+//! the agent. Once a second, the counts are taken from all meters and become a traffic report.
 
 use std::{
     borrow::Cow,
@@ -64,6 +67,7 @@ impl TrafficMeter {
         if let Some(bucket) = self.buckets.get(usize::from(bucket_of(ns))) {
             bucket.fetch_add(1, Ordering::Relaxed);
         }
+
         let [successes, redirects, client_errors, server_errors] = &self.responses;
         let class = match status {
             0..=299 => successes,
@@ -71,7 +75,7 @@ impl TrafficMeter {
             400..=499 => client_errors,
             _ => server_errors,
         };
-        // `take` sees the latency of every response that it sees.
+        // Pairs with the `Acquire` in `take`, which thus sees the latency of each response it sees.
         class.fetch_add(1, Ordering::Release);
     }
 
@@ -81,6 +85,7 @@ impl TrafficMeter {
         if responses == [0; 4] {
             return None;
         }
+
         let mut entry = TrafficEntry::default();
         entry.counts.responses = responses;
         entry.latency_sum_ns = self.latency_sum_ns.swap(0, Ordering::Relaxed);
@@ -89,6 +94,7 @@ impl TrafficMeter {
                 entry.latency.push((bucket, count.swap(0, Ordering::Relaxed)));
             }
         }
+
         Some(entry)
     }
 }
@@ -100,6 +106,7 @@ impl TrafficMeters {
         if meters.len() >= MAX_METERS && !meters.contains_key(agent) {
             return Arc::default();
         }
+
         Arc::clone(meters.entry(agent.clone()).or_default())
     }
 
@@ -112,11 +119,12 @@ impl TrafficMeters {
     pub(crate) fn take(&self) -> BTreeMap<Name, TrafficEntry> {
         let mut meters = Vec::new();
         self.0.lock().retain(|agent, meter| {
-            // No connection can count in an unshared meter after this last reading.
+            // A meter that no connection shares cannot count any more, so it is read one last time.
             let is_shared = Arc::strong_count(meter) > 1;
             meters.push((agent.clone(), Arc::clone(meter)));
             is_shared
         });
+
         meters.into_iter().filter_map(|(agent, meter)| Some((agent, meter.take()?))).collect()
     }
 }

@@ -1,4 +1,8 @@
 //! Reports about traffic, which the members exchange.
+//!
+//! Every member receives every report, and uses it for its live figures. Only one member, the
+//! *recorder* of an entry, also writes that entry to its history of metrics, so that each request
+//! is stored once.
 
 use std::time::Duration;
 

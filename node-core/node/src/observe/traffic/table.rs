@@ -1,4 +1,8 @@
 //! Traffic of the whole cluster in the last minute, summed from the reports of the members.
+//!
+//! Each node has its own table, from which its views take the traffic of an agent. Each entry of a
+//! report names one member as its *recorder*. On that member, the table also keeps the entry until
+//! the collection of metrics takes it for the history.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -48,10 +52,16 @@ pub(crate) struct UnrecordedTraffic {
 struct RecentTraffic {
     /// Counts of each report, with the time of its arrival, oldest first.
     reports: VecDeque<(Instant, TrafficCounts)>,
-    /// Open connections by the node of their entry, with the time of the report.
-    connections: BTreeMap<NodeId, (Instant, u32)>,
+    /// Open connections, by the node at which they entered the cluster.
+    connections: BTreeMap<NodeId, OpenConnections>,
     /// `true` if this node records the metrics although it does not run the agent.
     is_adopted: bool,
+}
+
+#[derive(Debug)]
+struct OpenConnections {
+    count: u32,
+    reported_at: Instant,
 }
 
 /// Recent traffic of an agent, over all nodes.
@@ -85,6 +95,8 @@ impl TrafficTable {
     /// Adds the report of a member. Its connections replace those of its previous report.
     pub(super) fn apply(&self, from: NodeId, report: TrafficReport, now: Instant) {
         let mut state = self.state.lock();
+
+        // A sender repeats a report whose response it missed, and the report must count only once.
         let seen = state.seen.entry(from).or_default();
         if seen.contains(&report.id) {
             return;
@@ -96,6 +108,7 @@ impl TrafficTable {
         for traffic in state.agents.values_mut() {
             traffic.connections.remove(&from);
         }
+
         for (agent, entry) in report.agents {
             let has_counts = entry.counts != TrafficCounts::default();
             let has_room =
@@ -103,11 +116,19 @@ impl TrafficTable {
             if has_counts && has_room && from == self.me {
                 state.totals.entry(agent.clone()).or_default().add(&entry.counts);
             }
+
             let traffic = state.agents.entry(agent).or_default();
-            traffic.reports.extend(has_counts.then_some((now, entry.counts)));
-            let (_, connections) = traffic.connections.entry(from).or_insert((now, 0));
-            *connections = connections.saturating_add(entry.connections);
             traffic.is_adopted = entry.is_unavailable && entry.recorder == Some(self.me);
+            if has_counts {
+                traffic.reports.push_back((now, entry.counts));
+            }
+
+            // An agent may occur several times in one report.
+            let open = traffic
+                .connections
+                .entry(from)
+                .or_insert(OpenConnections { count: 0, reported_at: now });
+            open.count = open.count.saturating_add(entry.connections);
         }
     }
 
@@ -121,9 +142,12 @@ impl TrafficTable {
         let mut state = self.state.lock();
         state.agents.retain(|_, traffic| {
             traffic.reports.retain(|(at, _)| now.duration_since(*at) < WINDOW);
-            traffic.connections.retain(|_, (at, _)| now.duration_since(*at) < CONNECTIONS_TTL);
+            traffic
+                .connections
+                .retain(|_, open| now.duration_since(open.reported_at) < CONNECTIONS_TTL);
             !traffic.reports.is_empty() || !traffic.connections.is_empty()
         });
+
         state.agents.iter().map(|(agent, traffic)| (agent.clone(), traffic.load())).collect()
     }
 
@@ -139,6 +163,7 @@ impl TrafficTable {
 }
 
 impl TrafficState {
+    /// Keeps the entries of a report that are meant for `recorder`, for the history of this node.
     fn record(&mut self, report: &TrafficReport, recorder: NodeId) {
         for (agent, entry) in &report.agents {
             if entry.recorder != Some(recorder) || entry.counts == TrafficCounts::default() {
@@ -157,12 +182,10 @@ impl TrafficState {
 
 impl RecentTraffic {
     fn load(&self) -> AgentLoad {
-        let connections = self.connections.values().map(|(_, count)| *count);
-        let mut load = AgentLoad {
-            connections: connections.fold(0, u32::saturating_add),
-            is_adopted: self.is_adopted,
-            ..AgentLoad::default()
-        };
+        let mut load = AgentLoad { is_adopted: self.is_adopted, ..AgentLoad::default() };
+        for open in self.connections.values() {
+            load.connections = load.connections.saturating_add(open.count);
+        }
         for (_, counts) in &self.reports {
             load.minute.add(counts);
         }
@@ -173,17 +196,26 @@ impl RecentTraffic {
 impl AgentLoad {
     /// Returns the figures that apply to an agent of this kind; `None` for a kind without traffic.
     pub(crate) fn view(&self, kind: AgentKind, tools: Option<u32>) -> Option<AgentTraffic> {
-        let narrow = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);
         let minute = &self.minute;
-        let speed = minute.tokens.saturating_mul(1_000).checked_div(minute.tokens_ms);
-        let traffic = AgentTraffic {
-            requests_per_min: kind.serves_requests().then(|| narrow(minute.requests())),
-            errors_per_min: kind.serves_requests().then(|| narrow(minute.errors())),
-            connections: kind.has_connections().then_some(self.connections),
-            tokens_per_s: speed.map(narrow),
+        let tokens_per_s = minute.tokens.saturating_mul(1_000).checked_div(minute.tokens_ms);
+        let mut traffic = AgentTraffic {
+            tokens_per_s: tokens_per_s.map(saturating_u32),
             tools,
-            is_partial: false,
+            ..AgentTraffic::default()
         };
-        (traffic != AgentTraffic::default()).then_some(traffic)
+
+        if kind.serves_requests() {
+            traffic.requests_per_min = Some(saturating_u32(minute.requests()));
+            traffic.errors_per_min = Some(saturating_u32(minute.errors()));
+        }
+        if kind.has_connections() {
+            traffic.connections = Some(self.connections);
+        }
+
+        if traffic == AgentTraffic::default() { None } else { Some(traffic) }
     }
+}
+
+fn saturating_u32(count: u64) -> u32 {
+    u32::try_from(count).unwrap_or(u32::MAX)
 }

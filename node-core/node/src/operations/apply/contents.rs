@@ -1,4 +1,8 @@
-//! Contents of the cluster, as a plan is compared with them and an export describes them.
+//! The current agents, schedules and secrets of the cluster, and their comparison with a plan.
+//!
+//! `covey_import` compares a plan with these contents, and an export describes them. That crate
+//! cannot ask the node or the container engine, so the *obstacles* (reasons against applying the
+//! plan) that depend on either are added here.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +12,18 @@ use covey_cluster_logic::{
     tasks::{NewTask, Queue, TaskPayload},
 };
 use covey_import::{
-    ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedSchedule,
-    ImportedTask,
+    ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedAgent,
+    ImportedSchedule, ImportedTask,
 };
 use covey_node_logic::{Node, node::AgentView};
 use covey_os::clock;
 use covey_runner::WriterScope;
-use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
+use covey_types::{
+    Name, NodeId,
+    agent::AgentSpec,
+    job::JobSpec,
+    secret::{SecretName, SecretValue},
+};
 
 use super::{PlanError, grants};
 use crate::{
@@ -30,50 +39,80 @@ pub(crate) async fn compare(
     for agent in &plan.agents {
         agent.spec.check()?;
     }
+
     let mut contents = read_for(handle, plan).await?;
-    if !matches!(plan.scope, ImportScope::Listed | ImportScope::File { namespace: None, .. }) {
+    let omits_schedules =
+        matches!(plan.scope, ImportScope::Listed | ImportScope::File { namespace: None, .. });
+    if !omits_schedules {
         contents.schedules = schedules(handle).await?;
     }
+
     let mut comparison = contents.compare(plan);
     for ImportedSchedule { name, cron, zone, .. } in &plan.schedules {
         let calendar = Calendar::new(cron, zone.as_deref().unwrap_or("UTC"));
-        let error = calendar.and_then(|calendar| calendar.next(clock::wall())).err();
-        comparison.obstacles.extend(error.map(|error| format!("{name}: {error}")));
+        if let Err(error) = calendar.and_then(|calendar| calendar.next(clock::wall())) {
+            comparison.obstacles.push(format!("{name}: {error}"));
+        }
     }
 
     for agent in &plan.agents {
         comparison.obstacles.extend(grants::linked_file(handle, agent).await);
-        let Some(old) = contents.agent(&agent.spec.name) else { continue };
-
-        let spec = contents.complete(&agent.spec);
-        let edit = spec.clone();
-        if let Some(error) = handle.read(move |node| node.continuity_error(&edit)).await? {
-            comparison.obstacles.push(error.to_string());
-        } else {
-            let review = grants::review(handle, agent, [&old.spec, &spec], &mut comparison);
-            let error = Box::pin(review).await.err();
-            comparison.obstacles.extend(error.map(|error| error.to_string()));
-        }
-        comparison.obstacles.extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
+        check_update(handle, agent, &contents, &mut comparison).await?;
     }
 
-    // Any other computer checks its containers when it starts the agent.
     let here = handle.view_now().await?.status.name.clone();
     for agent in &plan.agents {
-        let old = contents.agent(&agent.spec.name);
-        let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
-        let is_stopped = agent.is_stopped || old.is_some_and(|old| old.is_stopped);
-        let is_here = agent.spec.placement.shared_folders || computer.is_none_or(|on| *on == here);
-        if is_here && !is_stopped {
-            let own_scope = WriterScope::of(&agent.spec, handle.id());
-            let scope = agent.adoption.as_ref().map_or(own_scope, |_| WriterScope::Adoption);
-            comparison
-                .obstacles
-                .extend(Box::pin(covey_runner::other_writer(&agent.spec, scope)).await);
+        // Any other computer checks its containers when it starts the agent.
+        if would_run_on(&here, agent, &contents) {
+            let scope = match agent.adoption {
+                Some(_) => WriterScope::Adoption,
+                None => WriterScope::of(&agent.spec, handle.id()),
+            };
+            let other_writer = Box::pin(covey_runner::other_writer(&agent.spec, scope)).await;
+            comparison.obstacles.extend(other_writer);
         }
-        comparison.obstacles.extend(agent.adoption.iter().flat_map(|it| it.obstacles.clone()));
+
+        if let Some(adoption) = &agent.adoption {
+            comparison.obstacles.extend_from_slice(&adoption.obstacles);
+        }
     }
+
     Ok((contents, comparison))
+}
+
+/// If a planned agent exists already, adds what its update means for its data to `comparison`.
+async fn check_update(
+    handle: &NodeHandle,
+    agent: &ImportedAgent,
+    contents: &ClusterContents,
+    comparison: &mut ImportComparison,
+) -> Result<(), PlanError> {
+    let Some(old) = contents.agent(&agent.spec.name) else { return Ok(()) };
+
+    let spec = contents.complete(&agent.spec);
+    let edit = spec.clone();
+    if let Some(error) = handle.read(move |node| node.continuity_error(&edit)).await? {
+        comparison.obstacles.push(error.to_string());
+    } else {
+        let review = Box::pin(grants::review(handle, agent, &old.spec, &spec, comparison)).await;
+        if let Err(error) = review {
+            comparison.obstacles.push(error.to_string());
+        }
+    }
+
+    comparison.obstacles.extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
+    Ok(())
+}
+
+/// Returns `true` if a planned agent may run on `computer`, or on folders that it shares.
+fn would_run_on(computer: &str, agent: &ImportedAgent, contents: &ClusterContents) -> bool {
+    let old = contents.agent(&agent.spec.name);
+    if agent.is_stopped || old.is_some_and(|old| old.is_stopped) {
+        return false;
+    }
+
+    let preferred = agent.on.as_ref().or_else(|| old?.on.as_ref());
+    agent.spec.placement.shared_folders || preferred.is_none_or(|name| name == computer)
 }
 
 /// Reads all but the schedules, with the secrets and compose texts that `plan` would replace.
@@ -81,15 +120,22 @@ pub(crate) async fn read_for(
     handle: &NodeHandle,
     plan: &ImportPlan,
 ) -> Result<ClusterContents, PlanError> {
-    let supplied = plan.agents.iter().flat_map(|agent| &agent.secrets);
-    let supplied: Vec<SecretName> = supplied.map(|secret| secret.name.clone()).collect();
+    let supplied: Vec<SecretName> = plan
+        .agents
+        .iter()
+        .flat_map(|agent| &agent.secrets)
+        .map(|secret| secret.name.clone())
+        .collect();
     let mut contents = read(handle, supplied).await?;
 
     for agent in &plan.agents {
-        let Some(old) = contents.agent(&agent.spec.name) else { continue };
-        let text = stack_text::load(handle, &old.spec).await?;
-        contents.texts.extend(text.map(|text| (agent.spec.name.clone(), text)));
+        if let Some(old) = contents.agent(&agent.spec.name)
+            && let Some(text) = stack_text::load(handle, &old.spec).await?
+        {
+            contents.texts.insert(agent.spec.name.clone(), text);
+        }
     }
+
     Ok(contents)
 }
 
@@ -98,30 +144,30 @@ pub(crate) async fn read(
     handle: &NodeHandle,
     opened: Vec<SecretName>,
 ) -> Result<ClusterContents, PlanError> {
-    let read_node = move |node: &Node| {
-        let specs: Vec<AgentSpec> = node.specs().map(|spec| AgentSpec::clone(spec)).collect();
-        let mut secrets: BTreeMap<_, _> =
-            node.secrets().into_iter().map(|secret| (secret.name, None)).collect();
-        let values =
-            opened.into_iter().flat_map(|name| node.open_secrets(&[name]).unwrap_or_default());
-        secrets.extend(values.map(|(name, value)| (name, Some(value))));
-        (specs, secrets)
-    };
-    let (specs, secrets) = handle.read(read_node).await?;
+    let (specs, secrets) = handle
+        .read(move |node| {
+            let specs: Vec<AgentSpec> = node.specs().map(|spec| AgentSpec::clone(spec)).collect();
+            (specs, list_secrets(node, opened))
+        })
+        .await?;
     let views = handle.view_now().await?;
-    let mut instances: BTreeMap<&Name, Vec<&AgentView>> = BTreeMap::new();
+
+    let mut instances_by_agent: BTreeMap<&Name, Vec<&AgentView>> = BTreeMap::new();
     for view in &views.agents {
-        instances.entry(view.replica_of.as_ref().unwrap_or(&view.id)).or_default().push(view);
+        let agent = view.replica_of.as_ref().unwrap_or(&view.id);
+        instances_by_agent.entry(agent).or_default().push(view);
     }
-    let agent = |spec: AgentSpec| {
-        let instances = instances.get(&spec.name).map(Vec::as_slice).unwrap_or_default();
-        let pin = instances.first().and_then(|view| view.pin);
-        let pin = pin.filter(|_| instances.iter().all(|view| view.pin == pin));
+
+    let mut agents = Vec::new();
+    for spec in specs {
+        let instances = instances_by_agent.get(&spec.name).map(Vec::as_slice).unwrap_or_default();
+        let on = common_pin(instances).map(|node| computer_name(&views, node));
         let is_stopped = !instances.is_empty() && instances.iter().all(|view| !view.should_run);
-        ExistingAgent { spec, on: pin.map(|node| computer_name(&views, node)), is_stopped }
-    };
+        agents.push(ExistingAgent { spec, on, is_stopped });
+    }
+
     Ok(ClusterContents {
-        agents: specs.into_iter().map(agent).collect(),
+        agents,
         schedules: Vec::new(),
         texts: BTreeMap::new(),
         node: Some(handle.id()),
@@ -130,15 +176,37 @@ pub(crate) async fn read(
     })
 }
 
+/// Lists all secrets, with a value for each of the `opened` secrets that this node can read.
+fn list_secrets(node: &Node, opened: Vec<SecretName>) -> BTreeMap<SecretName, Option<SecretValue>> {
+    let mut secrets: BTreeMap<_, _> =
+        node.secrets().into_iter().map(|secret| (secret.name, None)).collect();
+
+    for name in opened {
+        if let Some(values) = node.secret_values(&name) {
+            secrets.insert(name, Some(values.present));
+        }
+    }
+
+    secrets
+}
+
+/// Returns the node that all instances of an agent prefer; `None` unless they agree on a node.
+fn common_pin(instances: &[&AgentView]) -> Option<NodeId> {
+    let pin = instances.first()?.pin;
+    if instances.iter().all(|view| view.pin == pin) { pin } else { None }
+}
+
 /// Reads all agents and schedules, with the values of all secrets that this node can read. Does not
 /// wait for the Raft group.
 pub(crate) async fn read_all(handle: &NodeHandle) -> Result<ClusterContents, PlanError> {
     let secrets = handle.read(Node::secrets).await?;
-    let mut contents =
-        read(handle, secrets.into_iter().map(|secret| secret.name).collect()).await?;
+    let names = secrets.into_iter().map(|secret| secret.name).collect();
+
+    let mut contents = read(handle, names).await?;
     if handle.parts.consensus.group().is_some() {
         contents.schedules = schedules(handle).await?;
     }
+
     Ok(contents)
 }
 
@@ -146,16 +214,18 @@ pub(crate) async fn read_all(handle: &NodeHandle) -> Result<ClusterContents, Pla
 pub(crate) async fn schedules(handle: &NodeHandle) -> Result<Vec<ImportedSchedule>, PlanError> {
     let group = handle.primitives().wait_for_group().await?;
     let views = handle.view_now().await?;
-    let read_state = |state: &ClusterState| -> Vec<ImportedSchedule> {
+
+    Ok(group.read_tasks(|state: &ClusterState| {
         state.schedules().iter().map(|(name, entry)| schedule(name, &entry.plan, &views)).collect()
-    };
-    Ok(group.read_tasks(read_state))
+    }))
 }
 
+/// Converts a stored schedule to the form that it has in a plan.
 fn schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> ImportedSchedule {
     let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
     let job = task.payload.job();
     let timeout_ms = task.stated_timeout_ms();
+
     ImportedSchedule {
         name: name.clone(),
         cron: cron.clone(),
@@ -171,11 +241,9 @@ fn schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> ImportedSchedule
 
 /// Returns the call of an agent that a task stands for; `None` for a job.
 fn call(task: &NewTask) -> Option<ImportedTask> {
-    let (Queue::Agents(capabilities), TaskPayload::Call { method, params }) =
-        (&task.queue, &task.payload)
-    else {
-        return None;
-    };
+    let Queue::Agents(capabilities) = &task.queue else { return None };
+    let TaskPayload::Call { method, params } = &task.payload else { return None };
+
     Some(ImportedTask {
         capabilities: capabilities.names().map(str::to_owned).collect(),
         method: method.clone(),
@@ -190,6 +258,8 @@ fn call(task: &NewTask) -> Option<ImportedTask> {
 
 /// Returns the name of a computer, or the id of a former member.
 fn computer_name(views: &Views, id: NodeId) -> String {
-    let node = views.nodes.iter().find(|node| node.id == id);
-    node.map_or_else(|| id.to_string(), |node| node.name.clone())
+    match views.nodes.iter().find(|node| node.id == id) {
+        Some(node) => node.name.clone(),
+        None => id.to_string(),
+    }
 }

@@ -1,6 +1,9 @@
 //! Grants that a plan would make although its stack has these mounts already.
 //!
-//! Any operator can write a specification, so its mounts and classes are no consent on this computer.
+//! A *grant* is this computer's permission for a stack to use one of its folders or volumes as
+//! data. Any operator can write a specification, so a mount in the stored specification does not
+//! prove that a person on this computer agreed to it. Such a grant is therefore shown as a change,
+//! and blocks the plan unless the person has asked for it.
 
 use std::io;
 
@@ -11,16 +14,22 @@ use covey_types::agent::{AgentSpec, MountClass, difference::FieldChange};
 use crate::NodeHandle;
 
 /// Adds these grants to the step of a `planned` stack, or to the obstacles if the person has not
-/// asked for them. `spec` is its complete specification, and `old` the one in effect.
+/// asked for them. `spec` is its complete specification, and `old` is the specification in effect.
 pub(super) async fn review(
     node: &NodeHandle,
     planned: &ImportedAgent,
-    [old, spec]: [&AgentSpec; 2],
+    old: &AgentSpec,
+    spec: &AgentSpec,
     comparison: &mut ImportComparison,
 ) -> io::Result<()> {
-    let (name, host) = (&spec.name, &node.parts.host);
-    let project = spec.compose_project().filter(|project| project.home == Some(node.id()));
-    let (Some(project), Some(stored)) = (project, old.compose_project()) else { return Ok(()) };
+    let Some(project) = spec.compose_project() else { return Ok(()) };
+    let Some(stored) = old.compose_project() else { return Ok(()) };
+    if project.home != Some(node.id()) {
+        return Ok(());
+    }
+
+    let name = &spec.name;
+    let host = &node.parts.host;
     let is_new_home = stored.home != project.home;
     let is_edit = planned.spec.document().is_some_and(|document| !document.parts.is_empty());
 
@@ -29,21 +38,25 @@ pub(super) async fn review(
         changes.push(change("home", "another computer", "this computer"));
     }
 
-    let claimed = host.grant_needs(name, stored).await?;
+    let stored_needs = host.grant_needs(name, stored).await?;
     for (source, need) in host.grant_needs(name, project).await? {
-        // The plan lists a mount that it adds itself.
-        if need == GrantNeed::Access && !claimed.contains_key(&source) {
+        // A mount that the plan adds is among its changes already.
+        if need == GrantNeed::Access && !stored_needs.contains_key(&source) {
             continue;
         }
 
-        let (before, after, is_implied) = match need {
-            GrantNeed::Access => ("not allowed", "Covey may use it as data", false),
-            GrantNeed::Fill => ("in Covey's folder", "at this path", is_new_home || !is_edit),
-            GrantNeed::Disk => ("on its former disk", "the files that are there now", true),
-        };
-        let root = project.data_root_of(&source).0;
+        // A person asks for a grant by choosing the class `data`. For some grants it is enough to
+        // apply a compose text.
+        let (root, _) = project.data_root_of(&source);
         let is_chosen = planned.mount_choices.get(root) == Some(&MountClass::Data);
-        if !(is_chosen || is_implied && planned.sources.is_some()) {
+        let text_suffices = match need {
+            GrantNeed::Access => false,
+            GrantNeed::Fill => is_new_home || !is_edit,
+            GrantNeed::Disk => true,
+        };
+        let is_implied = text_suffices && planned.sources.is_some();
+
+        if !is_chosen && !is_implied {
             comparison.obstacles.push(if is_new_home {
                 format!("this computer has no copy of {source}: run {name} here first")
             } else {
@@ -53,33 +66,54 @@ pub(super) async fn review(
                 )
             });
         }
-        changes.push(change(&source, before, after));
+        changes.push(grant_change(&source, need));
     }
 
-    let mut steps = comparison.steps.iter_mut();
-    let step = steps.find(|step| step.name == *name && step.subject == ImportSubject::Agent);
-    if let Some(step) = step.filter(|_| !changes.is_empty()) {
+    if changes.is_empty() {
+        return Ok(());
+    }
+
+    let step = comparison
+        .steps
+        .iter_mut()
+        .find(|step| step.name == *name && step.subject == ImportSubject::Agent);
+    if let Some(step) = step {
         step.changes.retain(|change| change.field != "runtime.home");
         step.changes.extend(changes);
         if step.action == ImportAction::Keep {
             step.action = ImportAction::Change;
         }
     }
+
     Ok(())
 }
 
-/// Describes a file of a planned text to which a link in the data of a stack leads. The plan would
-/// store that file for all operators.
+/// Returns an obstacle if a file of the planned text is reached through a link in the data of a
+/// stack. Applying the plan would store the target of that link where all operators can read it.
 pub(super) async fn linked_file(node: &NodeHandle, planned: &ImportedAgent) -> Option<String> {
     let is_local = planned.spec.document()?.node.is_none_or(|origin| origin == node.id());
-    for path in planned.sources.as_ref().filter(|_| is_local)?.files.keys() {
+    if !is_local {
+        return None;
+    }
+
+    for path in planned.sources.as_ref()?.files.keys() {
         if let Err(error) = node.parts.host.read_path(path).await
             && error.kind() == io::ErrorKind::InvalidData
         {
             return Some(format!("{}: {error}", path.display()));
         }
     }
+
     None
+}
+
+/// Describes a new grant for `source` to the person who reviews the plan.
+fn grant_change(source: &str, need: GrantNeed) -> FieldChange {
+    match need {
+        GrantNeed::Access => change(source, "not allowed", "Covey may use it as data"),
+        GrantNeed::Fill => change(source, "in Covey's folder", "at this path"),
+        GrantNeed::Disk => change(source, "on its former disk", "the files that are there now"),
+    }
 }
 
 fn change(field: &str, before: &str, after: &str) -> FieldChange {

@@ -1,9 +1,15 @@
 //! Classes for the mounts of a plan.
+//!
+//! The class of a mount decides whether its files are in snapshots and follow the stack to other
+//! computers. `covey_import` chooses the classes from facts about the disks. This module decides
+//! which mounts to examine for these facts. Only the *home* of a stack can examine any, because it
+//! is the computer that the paths of the stack refer to.
 
 use covey_import::{
     ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent, MountKind,
 };
 use covey_node_logic::node::NodeView;
+use covey_runner::PlaceGrant;
 use covey_types::{
     Name,
     agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},
@@ -20,8 +26,10 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
     Box::pin(super::stacks::examine(plan, &contents, &here)).await;
 
     for agent in &mut plan.agents {
-        let project = project_of(&agent.spec).filter(|_| agent.has_mount_classes());
-        let Some(project) = project else { continue };
+        let Some(project) = project_of(&agent.spec) else { continue };
+        if !agent.has_mount_classes() {
+            continue;
+        }
 
         let old = contents.agent(&agent.spec.name);
         let stored = old.and_then(|old| project_of(&old.spec));
@@ -40,11 +48,13 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
             ComputerFacts::default()
         };
         agent.classify_mounts(stored, &facts);
+
         if let Some((computer, free_bytes)) = roomiest_standby(&node.view_now().await?.nodes) {
             agent.check_standby_room(computer, free_bytes);
         }
 
-        // A folder that a stack has used before is missing only if its disk is.
+        // If a folder that the stack has used before is missing, then its disk is missing, so the
+        // plan must not create that folder.
         let known = stored.map(Project::mount_sources).unwrap_or_default();
         for source in agent.mounts.iter().map(|mount| mount.source.as_str()) {
             if !is_home || known.contains(source) {
@@ -55,16 +65,23 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
             }
         }
     }
+
     Ok(())
 }
 
-/// Returns the other computer with the most free bytes; `None` if one of them is not measured.
+/// Returns the name and the free bytes of the other computer with the most free space; `None` if
+/// the disk of any other computer has not been measured.
 fn roomiest_standby(members: &[NodeView]) -> Option<(&str, u64)> {
     let mut standbys = Vec::new();
-    for member in members.iter().filter(|member| !member.this && member.role > Role::Observer) {
+    for member in members {
+        if member.this || member.role <= Role::Observer {
+            continue;
+        }
+
         let free_mib = member.disk_mib?.saturating_sub(member.disk_used_mib?);
         standbys.push((member.name.as_str(), u64::from(free_mib) << 20));
     }
+
     standbys.into_iter().max_by_key(|(_, free_bytes)| *free_bytes)
 }
 
@@ -84,29 +101,18 @@ async fn gather(
 
     let mut sources = Vec::new();
     for source in project.mount_sources() {
-        let is_open = match stored.filter(|stored| stored.mount_sources().contains(source)) {
-            None => true,
-            // Without a grant the data is in the node's folder, and not in the place of that name.
-            Some(stored) => {
-                let path = stored.data_path(stored.data_root_of(source).0);
-                let is_in_place =
-                    path.is_none_or(|path| grants.iter().any(|it| it.data_path == path));
-                let stays_data = |class: &MountClass| {
-                    [*class, stored.mount_class(source)] == [MountClass::Data; 2]
-                };
-                is_in_place && agent.mount_choices.get(source).is_some_and(|it| !stays_data(it))
-            }
-        };
-        if is_open && SystemPath::of(source).is_none() {
+        let choice = agent.mount_choices.get(source).copied();
+        if is_undecided(source, choice, stored, &grants) && SystemPath::of(source).is_none() {
             sources.push(source.to_owned());
         }
     }
 
     let mut computer = mount_facts::gather(node, &project, sources, stacks).await;
     for (source, facts) in &mut computer.mounts {
-        // The plan would record the target of a link from a snapshot as the place of the mount.
+        // The path leads through a link. If that link came from a snapshot, the plan must not
+        // record its target as the location of the mount.
         if !facts.path.is_empty() && facts.path != *source {
-            let record = stored.and_then(|it| it.mounts.get(source)).cloned().unwrap_or_default();
+            let record = stored.and_then(|old| old.mounts.get(source)).cloned().unwrap_or_default();
             project.mounts = [(source.clone(), record)].into();
             if let Err(error) = node.parts.host.check_mount_links(&project).await {
                 facts.kind = MountKind::Unavailable(error.to_string());
@@ -117,7 +123,32 @@ async fn gather(
             mount_facts::measure(node, facts).await;
         }
     }
+
     computer
+}
+
+/// Returns `true` if the class of `source` has to be decided, because the `stored` version of the
+/// stack does not mount it, or because a person's `choice` may change its class.
+fn is_undecided(
+    source: &str,
+    choice: Option<MountClass>,
+    stored: Option<&Project>,
+    grants: &[PlaceGrant],
+) -> bool {
+    let Some(stored) = stored else { return true };
+    if !stored.mount_sources().contains(source) {
+        return true;
+    }
+
+    let Some(choice) = choice else { return false };
+    if choice == MountClass::Data && stored.mount_class(source) == MountClass::Data {
+        return false;
+    }
+
+    // Without a grant, the data is in the node's own folder, and the files at `source` say nothing
+    // about it.
+    let (root, _) = stored.data_root_of(source);
+    stored.data_path(root).is_none_or(|path| grants.iter().any(|grant| grant.data_path == path))
 }
 
 /// Returns the stacks other than `name` whose paths may refer to this computer, which is `here`.
@@ -127,13 +158,20 @@ fn other_stacks(
     name: &Name,
     here: &str,
 ) -> Vec<(Name, Project)> {
-    let stack = |ExistingAgent { spec, on, .. }: &ExistingAgent| {
-        let project = project_of(spec).filter(|_| spec.name != *name)?;
-        let may_run_here = on.as_ref().is_none_or(|computer| computer == here);
-        let is_here = project.home_of_mounts().map_or(may_run_here, |home| home == node.id());
-        is_here.then(|| (spec.name.clone(), project.clone()))
-    };
-    contents.agents.iter().filter_map(stack).collect()
+    let mut stacks = Vec::new();
+    for ExistingAgent { spec, on, .. } in &contents.agents {
+        let Some(project) = project_of(spec) else { continue };
+
+        let is_here = match project.home_of_mounts() {
+            Some(home) => home == node.id(),
+            None => on.as_ref().is_none_or(|computer| computer == here),
+        };
+        if is_here && spec.name != *name {
+            stacks.push((spec.name.clone(), project.clone()));
+        }
+    }
+
+    stacks
 }
 
 fn project_of(spec: &AgentSpec) -> Option<&Project> {

@@ -1,9 +1,13 @@
 //! Facts about the mounts of a planned stack, from the disks and the engine of this computer.
+//!
+//! To choose the class of a mount, `covey_import` needs to know where its source is (a local disk,
+//! a network share), how large it is, and who else mounts it. The *engine* is Docker or Podman. A
+//! source that cannot be examined does not fail the plan: it is marked unavailable, with the cause.
 
 use std::{fs, path::Path, time::Duration};
 
 use covey_import::{ComputerFacts, MountFacts, MountKind, OtherMount};
-use covey_os::mount_table::{MountEntry, MountTable};
+use covey_os::mount_table::MountTable;
 use covey_runner::{MountSurvey, PathKind, SurveyedContainer};
 use covey_types::{
     Name,
@@ -13,7 +17,8 @@ use tokio::{task::spawn_blocking, time::timeout};
 
 use crate::NodeHandle;
 
-/// Number of files at which counting ends: minutes on a hard disk, which each snapshot would take too.
+/// Number of files at which counting ends. So many files take minutes to list on a hard disk, and
+/// each snapshot would take as long.
 const MAX_FILES: u64 = 2_000_000;
 /// Number of entries that a first look reads, to tell a folder with files from a bare mount point.
 const FIRST_FILES: u64 = 64;
@@ -23,7 +28,8 @@ const LOOK_TIMEOUT: Duration = Duration::from_mins(1);
 /// Label of a container that may write to the files of stacks, such as a file manager.
 const SHARING_LABEL: &str = "covey.shares-files";
 
-/// Examines `sources` of a project. `stacks` are the other stacks whose paths refer to this computer.
+/// Examines `sources` of a project. `stacks` are the other stacks whose paths refer to this
+/// computer.
 pub(super) async fn gather(
     node: &NodeHandle,
     project: &Project,
@@ -47,25 +53,30 @@ pub(super) async fn gather(
     for source in sources {
         let name = project.engine_source(&source);
         let is_bind = name.starts_with('/');
-        // The key of an anonymous volume is no name in the engine.
+        // The key of an anonymous volume is not its name in the engine.
         let is_named = project.external_volumes.contains(name)
             || project.mounts.get(&source).is_some_and(|record| record.volume.is_some());
-        let volume = survey.volume(name).filter(|_| is_named);
+        let volume = if is_named { survey.volume(name) } else { None };
 
-        let facts = match volume.map(|volume| (volume.share(), volume.folder())) {
-            Some((Some(address), _)) => Ok(of_kind(MountKind::Share(address))),
-            Some((None, Err(driver))) => Ok(of_kind(MountKind::Driver(driver.to_owned()))),
-            Some((None, Ok(folder))) => examine(node, &computer, name, folder).await,
+        let examined = match volume {
+            Some(volume) => match (volume.share(), volume.folder()) {
+                (Some(address), _) => Ok(of_kind(MountKind::Share(address))),
+                (None, Err(driver)) => Ok(of_kind(MountKind::Driver(driver.to_owned()))),
+                (None, Ok(folder)) => examine(node, &computer, name, folder).await,
+            },
             None if is_bind => examine(node, &computer, name, name).await,
             None => continue,
         };
-        let facts = facts.unwrap_or_else(|cause| of_kind(MountKind::Unavailable(cause)));
+
+        let facts = examined.unwrap_or_else(|cause| of_kind(MountKind::Unavailable(cause)));
         computer.mounts.insert(source, facts);
     }
+
     computer
 }
 
-/// Fills in the room, the folder of the node, and the mounts of others.
+/// Fills in the free space for snapshots, the folder of the node, and the mounts of other stacks
+/// and containers. Returns the containers and volumes that the engine has listed.
 async fn describe_computer(
     node: &NodeHandle,
     project: &Project,
@@ -84,16 +95,20 @@ async fn describe_computer(
         others.extend(stack_mounts(name, stack));
     }
 
+    // Paths are compared without their links. Resolving a link can hang on a dead network share.
     let node_folder = node.parts.export_targets.parent().map(text);
-    let resolve = move || {
+    let resolving = spawn_blocking(move || {
         for other in others.iter_mut().filter(|other| other.source.starts_with('/')) {
             other.source = without_links(&other.source);
         }
         (others, node_folder.as_deref().map(without_links))
+    });
+    let Ok(Ok((others, node_folder))) = timeout(LOOK_TIMEOUT, resolving).await else {
+        return Err("a folder that another container mounts does not answer".to_owned());
     };
-    let resolved = timeout(LOOK_TIMEOUT, spawn_blocking(resolve)).await.ok().and_then(Result::ok);
-    (computer.others, computer.node_folder) =
-        resolved.ok_or("a folder that another container mounts does not answer")?;
+
+    computer.others = others;
+    computer.node_folder = node_folder;
     Ok(survey)
 }
 
@@ -105,48 +120,58 @@ async fn examine(
     path: &str,
 ) -> Result<MountFacts, String> {
     let host = &node.parts.host;
-    let look = timeout(LOOK_TIMEOUT, host.probe_path(Path::new(path), FIRST_FILES)).await;
-    let look = look.map_err(|_| "its disk does not answer")?;
-    let mut probe = look.map_err(|error| error.to_string())?;
+    let mut probe = match timeout(LOOK_TIMEOUT, host.probe_path(Path::new(path), FIRST_FILES)).await
+    {
+        Ok(Ok(probe)) => probe,
+        Ok(Err(error)) => return Err(error.to_string()),
+        Err(_elapsed) => return Err("its disk does not answer".to_owned()),
+    };
 
     let table = MountTable::read();
     if let Some(point) = table.missing_above(&probe.path) {
         return Err(format!("the disk at {} is not mounted", point.display()));
     }
+
     let mut facts = locate(&table, &probe.path);
     facts.has_files = probe.files > 0;
     if matches!(probe.kind, PathKind::Special) {
         facts.kind = MountKind::Special;
     }
 
-    // A home folder or a film library would take minutes, and its size decides nothing.
+    // Counting a home folder or a film library would take minutes, so a source is counted only if
+    // its size can still decide its class.
     let needs_size = facts.kind == MountKind::Local && computer.objection(name, &facts).is_none();
     if needs_size && !probe.is_complete {
         let count = host.probe_path(Path::new(path), MAX_FILES).await;
         probe = count.map_err(|error| error.to_string())?;
     }
-    facts.size = probe.is_complete.then_some((probe.size, probe.files));
+    if probe.is_complete {
+        facts.size = Some((probe.size, probe.files));
+    }
+
     Ok(facts)
 }
 
 /// Counts the files of a source that a person wants as data, unless that has been done.
 pub(super) async fn measure(node: &NodeHandle, facts: &mut MountFacts) {
-    if facts.size.is_none() && matches!(facts.kind, MountKind::Local | MountKind::WholeDisk) {
-        match node.parts.host.probe_path(Path::new(&facts.path), u64::MAX).await {
-            Ok(probe) => facts.size = Some((probe.size, probe.files)),
-            Err(error) => facts.kind = MountKind::Unavailable(error.to_string()),
-        }
+    let is_local = matches!(facts.kind, MountKind::Local | MountKind::WholeDisk);
+    if facts.size.is_some() || !is_local {
+        return;
+    }
+
+    match node.parts.host.probe_path(Path::new(&facts.path), u64::MAX).await {
+        Ok(probe) => facts.size = Some((probe.size, probe.files)),
+        Err(error) => facts.kind = MountKind::Unavailable(error.to_string()),
     }
 }
 
 /// Returns the facts that the mount table has about a path without symbolic links.
 fn locate(table: &MountTable, path: &Path) -> MountFacts {
     let entry = table.containing(path);
-    let is_whole_disk = |entry: &MountEntry| entry.point == path && entry.is_whole_disk();
     let kind = match (table.share_of(path), entry) {
         (Some(address), _) => MountKind::Share(address),
         (None, Some(entry)) if entry.is_remote() => MountKind::Driver(entry.kind.clone()),
-        (None, Some(entry)) if is_whole_disk(entry) => MountKind::WholeDisk,
+        (None, Some(entry)) if entry.point == path && entry.is_whole_disk() => MountKind::WholeDisk,
         (None, _) => MountKind::Local,
     };
 
@@ -164,38 +189,56 @@ fn container_mounts(
     project: &Project,
     survey: &MountSurvey,
 ) -> Vec<OtherMount> {
-    let label = |name: &str| Some(container.labels.as_ref()?.get(name)?.as_str());
-    let stack = label("com.docker.compose.project");
+    let stack = label(container, "com.docker.compose.project");
     let original_stack = stack.map(|name| name.trim_end_matches("-before-covey"));
-    if label("covey.node").is_some() || original_stack == project.compose_name.as_deref() {
+    let belongs_to_covey = label(container, "covey.node").is_some();
+    if belongs_to_covey || original_stack == project.compose_name.as_deref() {
         return Vec::new();
     }
 
     let name = container.names.first().map(|name| name.trim_start_matches('/'));
     let mounts = container.mounts.as_deref().unwrap_or_default();
-    let is_tool = label(SHARING_LABEL).is_some() || mounts.iter().any(|it| is_engine(&it.source));
-    let others = mounts.iter().map(|mount| {
+    let is_tool = label(container, SHARING_LABEL).is_some()
+        || mounts.iter().any(|mount| is_engine(&mount.source));
+
+    let mut others = Vec::new();
+    for mount in mounts {
         let folder = survey.volume(&mount.name).and_then(|volume| volume.folder().ok());
-        OtherMount {
-            user: original_stack.or(name).unwrap_or_default().to_owned(),
-            source: folder.unwrap_or(&mount.source).to_owned(),
-            is_caretaker: is_tool || !mount.is_writable,
+        let source = folder.unwrap_or(&mount.source);
+        if source.is_empty() {
+            continue;
         }
-    });
-    others.filter(|other| !other.source.is_empty()).collect()
+
+        others.push(OtherMount {
+            user: original_stack.or(name).unwrap_or_default().to_owned(),
+            source: source.to_owned(),
+            is_caretaker: is_tool || !mount.is_writable,
+        });
+    }
+
+    others
 }
 
+fn label<'a>(container: &'a SurveyedContainer, name: &str) -> Option<&'a str> {
+    container.labels.as_ref()?.get(name).map(String::as_str)
+}
+
+/// Returns the mounts of another stack of Covey.
 fn stack_mounts(name: &Name, stack: &Project) -> Vec<OtherMount> {
     let is_tool = stack.service_mounts().any(|mount| is_engine(mount.source))
         || stack.services.values().any(|service| service.labels.contains_key(SHARING_LABEL));
-    let others = stack.service_mounts().map(|mount| OtherMount {
-        user: name.to_string(),
-        source: stack.engine_source(mount.source).to_owned(),
-        is_caretaker: is_tool || mount.is_read_only,
-    });
-    others.collect()
+
+    stack
+        .service_mounts()
+        .map(|mount| OtherMount {
+            user: name.to_string(),
+            source: stack.engine_source(mount.source).to_owned(),
+            is_caretaker: is_tool || mount.is_read_only,
+        })
+        .collect()
 }
 
+/// Returns `true` if mounting `source` gives access to the engine, as a tool for containers needs.
 fn is_engine(source: &str) -> bool {
     SystemPath::of(source) == Some(SystemPath::Engine)
 }
@@ -206,7 +249,10 @@ fn of_kind(kind: MountKind) -> MountFacts {
 
 /// Resolves the symbolic links of a path, if the node may read them. Blocks.
 fn without_links(path: &str) -> String {
-    fs::canonicalize(path).map_or_else(|_| path.to_owned(), |path| text(&path))
+    match fs::canonicalize(path) {
+        Ok(resolved) => text(&resolved),
+        Err(_) => path.to_owned(),
+    }
 }
 
 fn text(path: &Path) -> String {

@@ -1,5 +1,9 @@
 //! Compose text of stacks: its storage as secrets, its edits, and the file that it came from.
 //!
+//! The *text* of a stack is its compose files together with their variables. The cluster keeps it
+//! beside the specification, so that a person can edit the stack in the form in which it was
+//! written.
+//!
 //! # Not here
 //!
 //! Reading and comparing texts: `covey_import`.

@@ -1,7 +1,8 @@
 //! Adoption of a project that Compose runs on this computer, and the release of a stack to Compose.
 //!
 //! An adoption is the step of [`apply`](super) for a new stack whose containers or volumes
-//! exist. Only requests on this computer lead here, so no other member makes a grant.
+//! exist. It makes *grants*: permissions for the stack to use folders of this computer as its data.
+//! Only requests on this computer lead here, so no other member can make a grant.
 //!
 //! # Not here
 //!

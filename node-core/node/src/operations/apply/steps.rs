@@ -1,4 +1,8 @@
 //! Steps that make the cluster equal a plan.
+//!
+//! Each step adds, changes or removes one agent or schedule. A step for an agent ends only when the
+//! agent has started, so that the agents after it can rely on it. Errors are finished sentences,
+//! because they are shown to the person who applies the plan.
 
 use std::{sync::Arc, time::Duration};
 
@@ -28,12 +32,12 @@ use crate::{
 /// Interval between two checks of a starting agent; short beside the start of a container.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Commands that steps share with people, so that both pass the same checks.
+/// Commands that the steps use. People use the same commands, so that both pass the same checks.
 pub(crate) trait StepCommands: Send + Sync {
     /// Returns the node that takes the steps.
     fn node(&self) -> &NodeHandle;
 
-    /// Returns the sentence on the cause of an error.
+    /// Returns a sentence that explains an error to a person.
     fn explain(&self, error: AskError) -> String;
 
     /// Starts a new agent.
@@ -69,31 +73,46 @@ pub(super) async fn take(
 ) -> Vec<ImportOutcome> {
     let mut outcomes = Vec::new();
     for ImportStep { name, subject, action, .. } in steps {
-        let planned_agent = plan.agents.iter().find(|agent| agent.spec.name == name);
-        let planned_schedule = plan.schedules.iter().find(|schedule| schedule.name == name);
-        let result = match (subject, planned_agent, planned_schedule) {
-            (ImportSubject::Agent, Some(planned), _) => {
-                let stacks = &commands.node().parts.stacks;
-                let offers = stacks.hold_offers(&name).await;
-                let result = Box::pin(apply_agent(commands, planned, contents)).await;
-
-                drop(offers);
-                stacks.withdraw_unused_offers(&name).await;
-                result
+        let result = match subject {
+            ImportSubject::Agent => take_agent_step(commands, plan, contents, &name).await,
+            ImportSubject::Schedule => {
+                match plan.schedules.iter().find(|schedule| schedule.name == name) {
+                    Some(planned) => Box::pin(apply_schedule(commands, planned, contents)).await,
+                    None => commands.remove_schedule(name.clone()).await,
+                }
             }
-            (ImportSubject::Agent, None, _) => commands.remove_agent(name.clone()).await,
-            (ImportSubject::Schedule, _, Some(planned)) => {
-                Box::pin(apply_schedule(commands, planned, contents)).await
-            }
-            (ImportSubject::Schedule, _, None) => commands.remove_schedule(name.clone()).await,
         };
+
         let has_failed = result.is_err();
         outcomes.push(ImportOutcome { name, subject, action, error: result.err() });
         if has_failed {
             break;
         }
     }
+
     outcomes
+}
+
+/// Applies the agent `name` as planned, or removes it if the plan does not have it.
+async fn take_agent_step(
+    commands: &dyn StepCommands,
+    plan: &ImportPlan,
+    contents: &ClusterContents,
+    name: &Name,
+) -> Result<(), String> {
+    let Some(planned) = plan.agents.iter().find(|agent| agent.spec.name == *name) else {
+        return commands.remove_agent(name.clone()).await;
+    };
+
+    // The step may offer folders of this computer to a stack. The offers must last until the stack
+    // has started, and are withdrawn if it has not taken them by then.
+    let stacks = &commands.node().parts.stacks;
+    let offers = stacks.hold_offers(name).await;
+    let result = Box::pin(apply_agent(commands, planned, contents)).await;
+
+    drop(offers);
+    stacks.withdraw_unused_offers(name).await;
+    result
 }
 
 /// Starts or changes an agent, with those of its secrets that differ.
@@ -106,24 +125,30 @@ async fn apply_agent(
     contents: &ClusterContents,
 ) -> Result<(), String> {
     let mut planned = planned.clone();
-    let stored = stack_text::store(commands.node(), &mut planned, contents).await;
-    stored.map_err(|error| format!("Its compose text was not stored: {error}."))?;
+    stack_text::store(commands.node(), &mut planned, contents)
+        .await
+        .map_err(|error| format!("Its compose text was not stored: {error}."))?;
     let planned = &planned;
 
     let mut new_secrets = planned.secrets.clone();
     new_secrets.retain(|secret| !contents.has_secret(&secret.name, &secret.value));
 
-    let old_spec = contents.agent(&planned.spec.name).map(|old| &old.spec);
-    if let (Some(adoption), None) = (&planned.adoption, old_spec) {
+    let old = contents.agent(&planned.spec.name);
+    if old.is_none()
+        && let Some(adoption) = &planned.adoption
+    {
         set_secrets(commands, new_secrets).await?;
         return stacks::adopt(commands, &planned.spec, adoption).await;
     }
-    let grant = stacks::grant(commands.node(), &contents.complete(&planned.spec), old_spec).await;
-    grant.map_err(|error| format!("Nothing was changed: {error}."))?;
+
+    let old_spec = old.map(|old| &old.spec);
+    stacks::grant(commands.node(), &contents.complete(&planned.spec), old_spec)
+        .await
+        .map_err(|error| format!("Nothing was changed: {error}."))?;
 
     let before = view_now(commands).await?.agents.clone();
     let change = async {
-        match contents.agent(&planned.spec.name) {
+        match old {
             Some(old) => {
                 change_agent(commands, planned, old, contents, &new_secrets).await?;
                 take_in_grants(commands, planned).await
@@ -134,12 +159,18 @@ async fn apply_agent(
             }
         }
     };
-    let minutes = ImportedAgent::START_TIMEOUT.as_secs() / 60;
-    let result = timeout(ImportedAgent::START_TIMEOUT, change).await;
-    // The start continues in the cluster, and needs the new secrets.
-    let result = result.map_err(|_| format!("It has not started within {minutes} minutes."))?;
-    let Err(error) = result else { return Ok(()) };
-    let Some(old) = contents.agent(&planned.spec.name) else { return Err(error) };
+
+    let error = match timeout(ImportedAgent::START_TIMEOUT, change).await {
+        Ok(Ok(())) => return Ok(()),
+        Ok(Err(error)) => error,
+        // The start continues in the cluster and needs the new secrets, so they are not restored.
+        Err(_elapsed) => {
+            let minutes = ImportedAgent::START_TIMEOUT.as_secs() / 60;
+            return Err(format!("It has not started within {minutes} minutes."));
+        }
+    };
+
+    let Some(old) = old else { return Err(error) };
     let names: Vec<SecretName> = new_secrets.into_iter().map(|secret| secret.name).collect();
     match restore_secrets(commands, &names, old, contents, &before).await {
         Ok(()) => Err(error),
@@ -148,7 +179,8 @@ async fn apply_agent(
 }
 
 /// Gives secrets their former values, and restarts each instance of `old` that has changed since
-/// `before`. Its node returns to the former version by itself, and may have read the new values.
+/// `before`. Such an instance has returned to the former version by itself, but may have read the
+/// new values.
 async fn restore_secrets(
     commands: &dyn StepCommands,
     names: &[SecretName],
@@ -156,13 +188,22 @@ async fn restore_secrets(
     contents: &ClusterContents,
     before: &[AgentView],
 ) -> Result<(), String> {
-    let former = |name: &SecretName| {
-        let value = contents.secrets.get(name)?.clone()?;
-        Some(ImportedSecret { name: name.clone(), value })
-    };
-    let former_secrets: Vec<ImportedSecret> = names.iter().filter_map(former).collect();
+    let mut former_secrets = Vec::new();
+    let mut unreadable = Vec::new();
+    for name in names {
+        match contents.secrets.get(name) {
+            Some(Some(value)) => {
+                former_secrets.push(ImportedSecret { name: name.clone(), value: value.clone() });
+            }
+            Some(None) => unreadable.push(name),
+            // The secret is new, so it has no former value.
+            None => {}
+        }
+    }
+
     let is_used = former_secrets.iter().any(|secret| old.spec.secrets.contains(&secret.name));
     set_secrets(commands, former_secrets).await?;
+
     let now = view_now(commands).await?.agents.clone();
     let instances: Vec<Name> = old.spec.instances().collect();
     for name in instances {
@@ -170,8 +211,8 @@ async fn restore_secrets(
             execute(commands, Command::RestartAgent { name }).await?;
         }
     }
-    let is_unreadable = |name: &SecretName| contents.secrets.get(name).is_some_and(Option::is_none);
-    match names.iter().find(|name| is_unreadable(name) && old.spec.secrets.contains(name)) {
+
+    match unreadable.into_iter().find(|name| old.spec.secrets.contains(name)) {
         Some(name) => Err(format!("this computer could not read the former value of {name}")),
         None => Ok(()),
     }
@@ -179,9 +220,13 @@ async fn restore_secrets(
 
 /// Returns `true` if an instance should run, and has not kept its state between two views.
 fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> bool {
-    let [old, new] = [before, now].map(|views| views.iter().find(|view| view.id == *name));
-    let state = |view: &AgentView| (view.node, view.phase, view.since);
-    new.is_some_and(|view| view.should_run) && old.map(state) != new.map(state)
+    let Some(new) = now.iter().find(|view| view.id == *name) else { return false };
+    let old = before.iter().find(|view| view.id == *name);
+
+    let is_unchanged = old.is_some_and(|old| {
+        old.node == new.node && old.phase == new.phase && old.since == new.since
+    });
+    new.should_run && !is_unchanged
 }
 
 async fn set_secrets(
@@ -194,6 +239,7 @@ async fn set_secrets(
     Ok(())
 }
 
+/// Creates a new agent and, unless it is planned as stopped, waits until it has started.
 async fn add_agent(commands: &dyn StepCommands, planned: &ImportedAgent) -> Result<(), String> {
     let pin = chosen_computer(commands, planned).await?;
     let spec = planned.spec.clone();
@@ -201,6 +247,7 @@ async fn add_agent(commands: &dyn StepCommands, planned: &ImportedAgent) -> Resu
         let command = Command::CreateAgent { spec: Box::new(spec), pin };
         return execute(commands, command).await;
     }
+
     commands.start_agent(spec, pin).await?;
     await_instances(commands, planned, &[]).await
 }
@@ -218,9 +265,11 @@ async fn change_agent(
     let is_same = spec == old.spec;
     let is_stopped = planned.is_stopped || old.is_stopped;
     let mut previous = view_now(commands).await?.agents.clone();
+
     if planned.is_stopped && !old.is_stopped {
         execute(commands, Command::StopAgent { name: name.clone() }).await?;
     }
+
     let needs_pin = if planned.on.is_some() {
         planned.on != old.on
     } else {
@@ -231,7 +280,7 @@ async fn change_agent(
         commands.move_agent(name.clone(), to).await?;
     }
 
-    let spec = (!is_same).then(|| Box::new(spec));
+    let spec = if is_same { None } else { Some(Box::new(spec)) };
     if !new_secrets.is_empty() {
         let secrets =
             new_secrets.iter().cloned().map(|secret| (secret.name, secret.value)).collect();
@@ -239,11 +288,12 @@ async fn change_agent(
             .await?;
     } else if let Some(spec) = spec {
         execute(commands, Command::UpdateAgent { spec }).await?;
-        // An update leaves the running instances that it does not concern.
+        // An update may leave a running instance alone, so there may be no restart to wait for.
         previous.retain(|view| view.phase != Some(AgentPhase::Running));
     } else {
         return Ok(());
     }
+
     if is_stopped {
         return Ok(());
     }
@@ -254,22 +304,32 @@ async fn change_agent(
     await_instances(commands, planned, &previous).await
 }
 
-/// Restarts a stack that still runs on the node's own copy of a bind mount, which has a grant now.
+/// Restarts a stack that still runs on the node's own copy of a bind mount, although it has just
+/// been granted the use of the real folder.
 async fn take_in_grants(
     commands: &dyn StepCommands,
     planned: &ImportedAgent,
 ) -> Result<(), String> {
-    let (node, name) = (commands.node(), &planned.spec.name);
-    let project = planned.spec.compose_project().filter(|it| it.home == Some(node.id()));
-    let Some(project) = project else { return Ok(()) };
+    let node = commands.node();
+    let name = &planned.spec.name;
+    let Some(project) = planned.spec.compose_project() else { return Ok(()) };
+    if project.home != Some(node.id()) {
+        return Ok(());
+    }
 
     let grants = node.parts.host.grants(name);
-    let is_in_place = project.data_roots().iter().all(|root| {
-        !root.source.starts_with('/') || grants.iter().any(|grant| grant.data_path == root.path)
-    });
+    let is_in_place = project
+        .data_roots()
+        .iter()
+        .filter(|root| root.source.starts_with('/'))
+        .all(|root| grants.iter().any(|grant| grant.data_path == root.path));
+
     let views = view_now(commands).await?;
-    let runs_here = |it: &AgentView| it.id == *name && it.should_run && it.node == Some(node.id());
-    if is_in_place || !views.agents.iter().any(runs_here) {
+    let runs_here = views
+        .agents
+        .iter()
+        .any(|view| view.id == *name && view.should_run && view.node == Some(node.id()));
+    if is_in_place || !runs_here {
         return Ok(());
     }
 
@@ -277,13 +337,15 @@ async fn take_in_grants(
     await_instances(commands, planned, &views.agents).await
 }
 
-/// Returns the computer that the file names, or this one for an agent that must stay on one.
+/// Returns the computer that the file names. Without a name, a pinned agent gets this computer.
 async fn chosen_computer(
     commands: &dyn StepCommands,
     planned: &ImportedAgent,
 ) -> Result<Option<NodeId>, String> {
-    let named = computer_id(commands, planned.on.as_deref()).await?;
-    Ok(named.or_else(|| planned.is_pinned().then(|| commands.node().id())))
+    match computer_id(commands, planned.on.as_deref()).await? {
+        None if planned.is_pinned() => Ok(Some(commands.node().id())),
+        named => Ok(named),
+    }
 }
 
 async fn computer_id(
@@ -291,6 +353,7 @@ async fn computer_id(
     name: Option<&str>,
 ) -> Result<Option<NodeId>, String> {
     let Some(name) = name else { return Ok(None) };
+
     match view_now(commands).await?.nodes.iter().find(|node| node.name == name) {
         Some(node) => Ok(Some(node.id)),
         None => Err(format!("There is no computer {name}.")),
@@ -301,15 +364,20 @@ async fn computer_id(
 async fn await_update(commands: &dyn StepCommands, name: &Name) -> Result<(), String> {
     loop {
         let name = name.clone();
-        let versions = commands.node().read(move |node| node.spec_versions(&name)).await;
-        let versions = versions.map_err(|error| commands.explain(error))?;
+        let versions = commands
+            .node()
+            .read(move |node| node.spec_versions(&name))
+            .await
+            .map_err(|error| commands.explain(error))?;
+
         match versions.into_iter().next().map(|version| version.state) {
             Some(SpecVersionState::Updating { .. }) => {}
             Some(SpecVersionState::Failed { reason, .. }) => {
                 return Err(format!("The previous version stays in effect. The new one: {reason}"));
             }
-            Some(_) | None => return Ok(()),
+            _ => return Ok(()),
         }
+
         sleep(CHECK_INTERVAL).await;
     }
 }
@@ -325,12 +393,14 @@ async fn await_instances(
         let previous = previous.iter().find(|view| view.id == name);
         loop {
             let views = view_now(commands).await?;
-            if is_ready(planned, previous, views.agents.iter().find(|view| view.id == name))? {
+            let current = views.agents.iter().find(|view| view.id == name);
+            if is_ready(planned, previous, current)? {
                 break;
             }
             sleep(CHECK_INTERVAL).await;
         }
     }
+
     Ok(())
 }
 
@@ -341,21 +411,38 @@ fn is_ready(
     view: Option<&AgentView>,
 ) -> Result<bool, String> {
     let view = view.ok_or("It was removed.")?;
-    let is_new = previous.is_none_or(|old| (old.node, old.since) != (view.node, view.since));
-    if is_new && planned.has_started(view.phase, view.last_exit.as_ref()) {
-        return Ok(true);
+
+    // The state of the previous instance says nothing about the outcome of this step.
+    let is_new = previous.is_none_or(|old| old.node != view.node || old.since != view.since);
+    if is_new {
+        if planned.has_started(view.phase, view.last_exit.as_ref()) {
+            return Ok(true);
+        }
+        if let Some(failure) = describe_failure(view) {
+            return Err(failure);
+        }
     }
-    if is_new && matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished)) {
-        let reason = view.last_exit.as_ref().map(|exit| format!(": {}", exit.reason));
-        return Err(format!("It ended{}.", reason.unwrap_or_default()));
-    }
-    if is_new && view.health == AgentHealth::Unhealthy {
-        let reason =
-            view.last_exit.as_ref().map(|exit| format!(" Its last exit: {}.", exit.reason));
-        let note = view.health_note.as_deref().unwrap_or("is unhealthy");
-        return Err(format!("It {note}.{}", reason.unwrap_or_default()));
-    }
+
     if view.should_run { Ok(false) } else { Err("It was stopped.".to_owned()) }
+}
+
+/// Describes an instance that has ended or is unhealthy; `None` for any other instance.
+fn describe_failure(view: &AgentView) -> Option<String> {
+    if matches!(view.phase, Some(AgentPhase::Failed | AgentPhase::Finished)) {
+        return Some(match &view.last_exit {
+            Some(exit) => format!("It ended: {}.", exit.reason),
+            None => "It ended.".to_owned(),
+        });
+    }
+    if view.health != AgentHealth::Unhealthy {
+        return None;
+    }
+
+    let note = view.health_note.as_deref().unwrap_or("is unhealthy");
+    Some(match &view.last_exit {
+        Some(exit) => format!("It {note}. Its last exit: {}.", exit.reason),
+        None => format!("It {note}."),
+    })
 }
 
 /// Adds a schedule, or changes it and keeps its runs.

@@ -1,4 +1,8 @@
 //! Files that a person has edited in the original folders of a stack, and that the stack lacks.
+//!
+//! The original folders are on the stack's *home* computer. While the stack runs there, a restart
+//! is enough for it to read an edited file. While it runs elsewhere, the edits form a conflicting
+//! snapshot, which is merged into the current data unless both sides have changed the same files.
 
 mod merge;
 
@@ -11,7 +15,7 @@ use covey_blobs::{ContentError, ContentStore, FileKind};
 use covey_node_logic::Command;
 use covey_runner::ComposeEngine;
 use covey_types::{
-    Name, Wall,
+    ContentId, Name, Wall,
     agent::{AgentPhase, Mount, Project, Replacement, Runtime, SnapshotCause},
 };
 
@@ -32,6 +36,7 @@ const MAX_LISTED_PATHS: usize = 20;
 /// Edited files, and the order that gives them to a stack which has continued elsewhere.
 struct PendingEdits {
     view: EditedFiles,
+    /// `None` if a restart suffices, or if the edits cannot be merged.
     replacement: Option<Replacement>,
 }
 
@@ -55,28 +60,38 @@ pub(crate) async fn send(
     if let EditsStep::Choose { reason } = view.step {
         return Err(BackupError::EditsClash { name, reason }.into());
     }
+
     let Some(replacement) = replacement else {
         node.execute(Command::RestartAgent { name }).await?;
         return Ok(view);
     };
 
-    let (handle, stack) = (node.clone(), name.clone());
+    let handle = node.clone();
+    let stack = name.clone();
     let work = async move { replace(&handle, stack, replacement).await };
     let outcome = running.run(node, [name.clone()], work).await?;
     deliver(node, name, outcome).await?;
     Ok(view)
 }
 
+/// Takes fresh snapshots, and returns the edits in them; `None` if there are none.
 async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, DataOperationError> {
     let stack = name.clone();
-    let found = node.read(move |node| node.spec(&stack)?.home_of_data().zip(node.agent(&stack)));
-    let Some((home, agent)) = found.await? else { return Ok(None) };
+    let found = node
+        .read(move |node| {
+            let home = node.spec(&stack)?.home_of_data()?;
+            Some((home, node.agent(&stack)?))
+        })
+        .await?;
+    let Some((home, agent)) = found else { return Ok(None) };
     let Runtime::Project(project) = &agent.runtime else { return Ok(None) };
 
-    // After a failure, the latest snapshots are the best knowledge.
+    // If a new snapshot fails, the existing snapshots are the best knowledge, so the search goes
+    // on.
     let views = node.view_now().await?;
     for member in &views.nodes {
-        if may_respond(member.state) && (member.id == home || Some(member.id) == agent.node) {
+        let has_folder = member.id == home || Some(member.id) == agent.node;
+        if has_folder && may_respond(member.state) {
             refresh(node, name, member.id).await?;
         }
     }
@@ -84,21 +99,24 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
     let history = History::tips(node, name).await?;
     let Ok(head) = history.select(None) else { return Ok(None) };
     let _guard = node.parts.content.store().guard();
-    let side = history.all().find(|side| {
-        side.view.standing == SnapshotStanding::Conflict
-            && side.snapshot.precedence.edits.is_some_and(|edits| !edits.is_undone)
-    });
 
     let runs_at_home = agent.node == Some(home) && agent.phase == Some(AgentPhase::Running);
-    match (side, agent.since) {
-        (_, Some(since)) if runs_at_home => edited_since(node, project, &head, since).await,
-        (Some(side), _) => edited_while_away(node, project, &head, side).await,
-        (None, _) => Ok(None),
+    if runs_at_home && let Some(since) = agent.since {
+        return edited_since(node, project, &head, since).await;
+    }
+
+    let edited_side = history.all().find(|side| {
+        let has_edits = side.snapshot.precedence.edits.is_some_and(|edits| !edits.is_undone);
+        side.view.standing == SnapshotStanding::Conflict && has_edits
+    });
+    match edited_side {
+        Some(side) => edited_while_away(node, project, &head, side).await,
+        None => Ok(None),
     }
 }
 
-/// Returns the files of read-only mounts that have changed since a service started on them. In other
-/// mounts, an edit looks like a write of the stack.
+/// Returns the files of read-only mounts that have changed since a service started on them. In
+/// other mounts, an edit looks like a write of the stack.
 async fn edited_since(
     node: &NodeHandle,
     project: &Project,
@@ -109,25 +127,40 @@ async fn edited_since(
     let until = head.snapshot.taken;
     let tree = fetch_pages(&node.parts.content, head).await?;
 
-    let search = move |store: &ContentStore| {
-        let mut paths = BTreeSet::new();
-        for (path, started) in mounts {
-            let mut files = match store.list(tree, &path) {
-                Err(ContentError::NoFile { .. }) => continue,
-                result => result?,
-            };
-            files.retain(|file| {
-                file.kind == FileKind::File
-                    && file.modified.is_some_and(|at| (started..=until).contains(&at))
-            });
-            paths.extend(files.into_iter().map(|file| file.path));
-        }
-        Ok(Vec::from_iter(paths))
-    };
-    let paths: Vec<PathBuf> = node.parts.content.run(search).await?;
+    let paths =
+        node.parts.content.run(move |store| modified_files(store, tree, mounts, until)).await?;
+    if paths.is_empty() {
+        return Ok(None);
+    }
 
     let view = describe(project, &paths, EditsStep::Restart);
-    Ok((!paths.is_empty()).then_some(PendingEdits { view, replacement: None }))
+    Ok(Some(PendingEdits { view, replacement: None }))
+}
+
+/// Returns the files of `mounts` that were modified between the start of the mount's container and
+/// `until`. Blocks.
+fn modified_files(
+    store: &ContentStore,
+    tree: ContentId,
+    mounts: Vec<(PathBuf, Wall)>,
+    until: Wall,
+) -> Result<Vec<PathBuf>, ContentError> {
+    let mut paths = BTreeSet::new();
+    for (mount, started) in mounts {
+        let files = match store.list(tree, &mount) {
+            Err(ContentError::NoFile { .. }) => continue,
+            result => result?,
+        };
+
+        for file in files {
+            let is_modified = file.modified.is_some_and(|at| (started..=until).contains(&at));
+            if file.kind == FileKind::File && is_modified {
+                paths.insert(file.path);
+            }
+        }
+    }
+
+    Ok(paths.into_iter().collect())
 }
 
 /// Returns the path in a snapshot of each mount to which no service writes, with the start of its
@@ -148,6 +181,7 @@ async fn read_only_mounts(
             Some(engine) => engine.start_time(&project.container_name("", name)).await,
             None => None,
         };
+
         for text in &service.volumes {
             if let Some(path) = project.data_path(Mount::parse(text).source).map(PathBuf::from)
                 && roots.iter().any(|root| path.starts_with(&root.path))
@@ -156,10 +190,11 @@ async fn read_only_mounts(
             }
         }
     }
+
     mounts
 }
 
-/// Returns the edits in the conflict `side`.
+/// Returns the edits in the conflicting snapshot `side`, and plans their merge into `head`.
 async fn edited_while_away(
     node: &NodeHandle,
     project: &Project,
@@ -167,10 +202,13 @@ async fn edited_while_away(
     side: SelectedSnapshot,
 ) -> Result<Option<PendingEdits>, DataOperationError> {
     let Some(edits) = side.snapshot.precedence.edits else { return Ok(None) };
+
+    // The merge compares three lists of files: before the edits, after them, and the current list.
     let content = &node.parts.content;
     let before = edits.before.content;
-    let missing = move |store: &ContentStore| store.missing_pages(before);
-    content.fetch_objects(before, &side.view.nodes, missing).await?;
+    content
+        .fetch_objects(before, &side.view.nodes, move |store| store.missing_pages(before))
+        .await?;
     let edited = fetch_pages(content, &side).await?;
     let current = fetch_pages(content, head).await?;
 
@@ -203,5 +241,6 @@ fn original_path(project: &Project, path: &Path) -> String {
             Err(_) => {}
         }
     }
+
     escape(path)
 }

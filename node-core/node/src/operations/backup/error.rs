@@ -20,7 +20,8 @@ pub enum BackupError {
     /// No reachable member has a matching snapshot.
     #[error("no reachable computer has such a snapshot of {name}")]
     NoSnapshot { name: Name },
-    /// No reachable member has the snapshot that a version left: restore another one.
+    /// No reachable member has the last snapshot that was taken under this version of the agent:
+    /// restore another snapshot.
     #[error(
         "no reachable snapshot of {name} is marked as before the update from version {version}"
     )]
@@ -35,14 +36,18 @@ pub enum BackupError {
     #[error("several snapshots of {name} begin with {digits}")]
     AmbiguousId { name: Name, digits: String },
     /// The snapshot has nothing at the path.
-    #[error("this snapshot has no {path:?}{}", latest.as_ref().map_or_else(String::new, |id| format!("; the latest that has it is {id}")))]
+    #[error("this snapshot has no {path:?}{}", latest_hint(latest.as_deref()))]
     NoFile {
         path: String,
         /// Latest snapshot with the path.
         latest: Option<String>,
     },
     /// The path is valid only together with the other files of a database.
-    #[error("the path {path} is part of the database in {}, which would be damaged by restoring only a part", if folder.is_empty() { "the data folder" } else { folder.as_str() })]
+    #[error(
+        "the path {path} is part of the database in {}, which would be damaged by restoring only a \
+         part",
+        if folder.is_empty() { "the data folder" } else { folder.as_str() }
+    )]
     PartOfDatabase {
         path: String,
         /// Folder of the database; empty for the data folder itself.
@@ -89,8 +94,16 @@ pub enum BackupError {
     ChangedExport { folder: String },
 }
 
-/// Reason why an operation on data failed. The former files of the agent are in its history, or still
-/// in its folder.
+/// Returns the clause that points to the latest snapshot with a missing path, if there is one.
+fn latest_hint(latest: Option<&str>) -> String {
+    match latest {
+        Some(id) => format!("; the latest that has it is {id}"),
+        None => String::new(),
+    }
+}
+
+/// Reason why an operation on data failed. The former files of the agent are in its history, or
+/// still in its folder.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum DataOperationError {
     #[error(transparent)]

@@ -69,7 +69,7 @@ struct ExportRecord {
     /// Hash of `agent.json`.
     spec_digest: ContentId,
     /// Owners in the snapshot, which only `root` can give to `files`. With `None`, an import takes
-    /// those on the disk.
+    /// the owners that the files have on the disk.
     owners: Option<FileOwnership>,
 }
 
@@ -95,6 +95,8 @@ pub(crate) async fn export(
     running.run(node, [name], work).await
 }
 
+/// Exports an agent to its own `folder`. A snapshot that may be out of date is exported all the
+/// same, and then reported as an error.
 async fn write_export(
     node: NodeHandle,
     name: Name,
@@ -102,32 +104,27 @@ async fn write_export(
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let spec = replace::data_spec(&node, &name).await?;
     check_target(&node, &folder).await?;
-
-    let agent = name.clone();
-    let failure = match node.read(move |node| node.present_data_holder(&agent)).await? {
-        Some(holder) => refresh(&node, &name, holder).await?,
-        None => None,
-    };
-    let agent = name.clone();
-    let lag = node.read(move |node| node.data_lag(&agent)).await?.or(failure);
+    let lag = take_fresh_snapshot(&node, &name).await?;
 
     let history = History::tips(&node, &name).await?;
     let newest_snapshot = history.select(None)?;
     let content = &node.parts.content;
     let snapshot = &newest_snapshot.snapshot;
+    let files = snapshot.files.content;
+
     let _guard = content.store().guard();
-    let id = snapshot.files.content;
     let unprotected = check_snapshot(&node, &name, &spec, snapshot).await?;
-    fetch_intact(content, id, &newest_snapshot).await?;
+    fetch_intact(content, files, &newest_snapshot).await?;
 
     let mut program_digest = None;
     if let Some(tree) = program_tree(&spec) {
         content.fetch(tree, &newest_snapshot.view.nodes).await?;
         program_digest = Some(content.run(move |store| store.summary(tree)).await?.digest);
     }
+
     let spec_text =
         serde_json::to_vec_pretty(&spec).map_err(|error| unusable_folder(&folder, error))?;
-    let owners = content.run(move |store| store.ownership(id)).await?;
+    let owners = content.run(move |store| store.ownership(files)).await?;
     let record = ExportRecord {
         name: name.clone(),
         version: snapshot.version.clone(),
@@ -139,20 +136,24 @@ async fn write_export(
     };
 
     let notes = stack_gaps::export_notes(&spec);
-    let (list, path) = (node.parts.export_targets.clone(), folder.clone());
-    let write = move |store: &ContentStore| {
-        write(store, &path, id, &spec, &record)?;
-        // An export must succeed while the disk of the node itself is full.
-        if let Err(error) = remember(store, &list, &path, id, record) {
-            tracing::warn!(%error, "folder of an export is not remembered");
-        }
-        Ok(())
-    };
-    let result = content.run(write).await;
-    result.map_err(|error| folder_error(&folder, error))?;
+    let targets = node.parts.export_targets.clone();
+    let path = folder.clone();
+    content
+        .run(move |store| {
+            write(store, &path, files, &spec, &record)?;
+            // An export must succeed even while the disk of the node itself is full.
+            if let Err(error) = remember(store, &targets, &path, files, record) {
+                tracing::warn!(%error, "folder of an export is not remembered");
+            }
+            Ok(())
+        })
+        .await
+        .map_err(|error| folder_error(&folder, error))?;
+
     if let Some(reason) = lag {
         return Err(BackupError::StaleExport { name, reason }.into());
     }
+
     let folder = folder.join(LATEST).display().to_string();
     Ok(WrittenSnapshot {
         snapshot: newest_snapshot.view,
@@ -161,6 +162,23 @@ async fn write_export(
         unprotected,
         notes,
     })
+}
+
+/// Asks the node that used the folder of an agent last for a new snapshot. Returns the reason why
+/// the newest snapshot may still lack changes, if there is one.
+async fn take_fresh_snapshot(
+    node: &NodeHandle,
+    name: &Name,
+) -> Result<Option<String>, DataOperationError> {
+    let agent = name.clone();
+    let failure = match node.read(move |node| node.present_data_holder(&agent)).await? {
+        Some(holder) => refresh(node, name, holder).await?,
+        None => None,
+    };
+
+    let agent = name.clone();
+    let lag = node.read(move |node| node.data_lag(&agent)).await?;
+    Ok(lag.or(failure))
 }
 
 /// Adds the `folder` of an export to the file `targets`, and records its mounts beside that file.
@@ -178,27 +196,37 @@ fn remember(
     Ok(last_exports::remember(&targets.with_file_name(last_exports::FILE), record.name, export)?)
 }
 
-/// Refuses a snapshot of an update that may still be undone. Returns the places that it leaves out.
+/// Refuses a snapshot of an update that may still be undone. Returns the folders and volumes of the
+/// agent that snapshots leave out.
 async fn check_snapshot(
     node: &NodeHandle,
     name: &Name,
     spec: &AgentSpec,
     snapshot: &DataSnapshot,
 ) -> Result<Vec<UnprotectedPlace>, DataOperationError> {
-    let (name, spec, trial) = (name.clone(), spec.clone(), snapshot.trial);
-    let check = move |node: &Node| {
-        if trial.is_some_and(|trial| node.may_undo(&name, &trial)) {
-            return Err(BackupError::UnfinishedUpdate { name });
-        }
-        Ok(node.unprotected_places(&spec, &name))
-    };
-    Ok(node.read(check).await??)
+    let name = name.clone();
+    let spec = spec.clone();
+    let trial = snapshot.trial;
+
+    let unprotected = node
+        .read(move |node| {
+            if trial.is_some_and(|trial| node.may_undo(&name, &trial)) {
+                return Err(BackupError::UnfinishedUpdate { name });
+            }
+            Ok(node.unprotected_places(&spec, &name))
+        })
+        .await??;
+    Ok(unprotected)
 }
 
 /// Refuses the folder of an agent if the earlier exports beside it have vanished.
 async fn check_target(node: &NodeHandle, folder: &Path) -> Result<(), DataOperationError> {
-    let (list, path) = (node.parts.export_targets.clone(), folder.to_owned());
-    if node.parts.content.run(move |_| Ok(target::has_vanished(&list, &path)?)).await? {
+    let targets = node.parts.export_targets.clone();
+    let path = folder.to_owned();
+
+    let has_vanished =
+        node.parts.content.run(move |_| Ok(target::has_vanished(&targets, &path)?)).await?;
+    if has_vanished {
         return Err(BackupError::VanishedExport { folder: folder.display().to_string() }.into());
     }
     Ok(())
@@ -214,16 +242,22 @@ fn write(
 ) -> Result<(), ContentError> {
     check_mounted(folder)?;
     let _lock = lock(folder)?;
+
     let [latest, previous, partial] = [LATEST, PREVIOUS, PARTIAL].map(|name| folder.join(name));
     let last = last_export(folder);
-    let kept_name = last.as_deref().map(|last| lasting_name(last, record)).transpose()?.flatten();
+    let kept_name = match &last {
+        Some(last) => lasting_name(last, record)?,
+        None => None,
+    };
 
-    // Beside a damaged export, the previous one is the only one that can be imported.
+    // `previous` is reused, so that only the differences are written. If `latest` is damaged,
+    // `previous` is left alone, because it is then the only export that can be imported.
     if latest.exists() && previous.exists() && read(latest.clone()).is_ok() {
         folder::remove(&partial)?;
         fs::rename(&previous, &partial)?;
         sync_folder(folder)?;
     }
+
     folder::create_private(&partial)?;
     write_tree(store, files, &partial.join(FILES))?;
     match program_tree(spec) {
@@ -234,7 +268,7 @@ fn write(
     write_json(&partial.join(RECORD_FILE), record)?;
     sync_folder(&partial)?;
 
-    if let Some((last, name)) = last.zip(kept_name) {
+    if let (Some(last), Some(name)) = (last, kept_name) {
         fs::rename(last, folder.join(name))?;
     }
     fs::rename(&latest, &previous).or_else(ignore_missing)?;
@@ -251,21 +285,22 @@ fn lasting_name(last: &Path, next: &ExportRecord) -> io::Result<Option<String>> 
         return Ok(Some(format!("damaged-{}", clock::wall().0 / 1_000)));
     };
     let ExportRecord { version, taken, digest, .. } = record;
-    let name = |kind: &str| Some(format!("{kind}-{:016x}-{}", version.set.0, taken.0 / 1_000));
 
-    if version.set != next.version.set {
-        Ok(name("earlier-agent"))
+    let kind = if version.set != next.version.set {
+        "earlier-agent"
     } else if next.version.descends_from(&version) || next.digest == digest {
-        Ok(None)
+        return Ok(None);
     } else if version.descends_from(&next.version) {
-        Err(io::Error::other(format!(
+        return Err(io::Error::other(format!(
             "its export is newer than any reachable snapshot; if the computer with those changes \
              is lost, accept the loss, and give {} to the agent with `covey data put`",
             last.join(FILES).display()
-        )))
+        )));
     } else {
-        Ok(name("other-history"))
-    }
+        "other-history"
+    };
+
+    Ok(Some(format!("{kind}-{:016x}-{}", version.set.0, taken.0 / 1_000)))
 }
 
 /// Makes `target` equal to a tree.
@@ -283,9 +318,10 @@ fn write_tree(store: &ContentStore, tree: ContentId, target: &Path) -> Result<()
 /// Refuses a folder on a disk of `/etc/fstab` that is not mounted: the export would end up on the
 /// system disk.
 fn check_mounted(folder: &Path) -> io::Result<()> {
-    MountTable::read().missing_above(folder).map_or(Ok(()), |point| {
-        Err(io::Error::other(format!("the disk for {} is not mounted", point.display())))
-    })
+    if let Some(point) = MountTable::read().missing_above(folder) {
+        return Err(io::Error::other(format!("the disk for {} is not mounted", point.display())));
+    }
+    Ok(())
 }
 
 /// Creates the folder of an export, and locks it. Refuses a folder with other files.
@@ -294,6 +330,7 @@ fn lock(folder: &Path) -> io::Result<File> {
     if !folder.join(LOCK_FILE).exists() && fs::read_dir(folder)?.next().is_some() {
         return Err(io::Error::other("it has files that are no export"));
     }
+
     let file = File::create(folder.join(LOCK_FILE))?;
     match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(io::Error::other("another export writes to it")),
@@ -310,54 +347,85 @@ pub(crate) async fn import(
     names: Option<Vec<Name>>,
 ) -> Result<Vec<ImportedData>, DataOperationError> {
     let folder = local_folder(folder)?;
-    let search_folder = folder.clone();
-    let search_names = names.clone();
-    let search = move |_: &ContentStore| Ok(find_all(&search_folder, search_names.as_deref())?);
-    let exports = node.parts.content.run(search).await;
-    let mut exports = exports.map_err(|error| unusable_folder(&folder, error))?;
-    if let Some(names) = names {
-        if let Some(name) =
-            names.iter().find(|name| exports.iter().all(|item| item.spec.name != **name))
-        {
-            return Err(unusable_folder(&folder, format!("it has no export of {name}")).into());
-        }
-        exports.retain(|export| names.contains(&export.spec.name));
-    }
-    if exports.is_empty() {
-        return Err(unusable_folder(&folder, "it has no export").into());
-    }
-    let exports = current_instances(exports).map_err(|reason| unusable_folder(&folder, reason))?;
+    let exports = select_exports(node, &folder, names).await?;
     for export in &exports {
         replace::prepare_start(node, &export.spec).await?;
         stack_gaps::check_folders(node, &export.spec).await?;
     }
 
-    let text_parts = node.read(Node::text_parts).await?;
-    let text_parts = Vec::from_iter(text_parts.into_iter().map(|part| part.name));
+    let imported = describe_import(node, &exports).await?;
+    let instances: Vec<Name> = exports.iter().map(|export| export.record.name.clone()).collect();
+    running.run(node, instances, Box::pin(start_exports(node.clone(), exports))).await?;
+    Ok(imported)
+}
+
+/// Returns the exports of the agents `names` in a folder, or with `None` the exports of all agents.
+/// Fails if an agent or one of its replicas has no export.
+async fn select_exports(
+    node: &NodeHandle,
+    folder: &Path,
+    names: Option<Vec<Name>>,
+) -> Result<Vec<FoundExport>, BackupError> {
+    let search_folder = folder.to_owned();
+    let search_names = names.clone();
+    let mut exports = node
+        .parts
+        .content
+        .run(move |_| Ok(find_all(&search_folder, search_names.as_deref())?))
+        .await
+        .map_err(|error| unusable_folder(folder, error))?;
+
+    if let Some(names) = names {
+        for name in &names {
+            if exports.iter().all(|export| export.spec.name != *name) {
+                return Err(unusable_folder(folder, format!("it has no export of {name}")));
+            }
+        }
+        exports.retain(|export| names.contains(&export.spec.name));
+    }
+    if exports.is_empty() {
+        return Err(unusable_folder(folder, "it has no export"));
+    }
+
+    current_instances(exports).map_err(|reason| unusable_folder(folder, reason))
+}
+
+/// Describes each instance that an import will start, and what it lacks in this cluster.
+async fn describe_import(
+    node: &NodeHandle,
+    exports: &[FoundExport],
+) -> Result<Vec<ImportedData>, DataOperationError> {
+    let text_parts: Vec<_> =
+        node.read(Node::text_parts).await?.into_iter().map(|part| part.name).collect();
     let secrets = node.read(Node::secrets).await?;
-    let row = |FoundExport { record, spec, .. }: &FoundExport| {
-        let missing_names =
-            spec.secrets.iter().filter(|name| secrets.iter().all(|item| item.name != **name));
-        let missing_secrets = missing_names.cloned().collect();
-        let unprotected = spec.unprotected_places();
-        ImportedData {
+
+    let mut imported = Vec::new();
+    for FoundExport { record, spec, .. } in exports {
+        // An agent gets the specification of its first replica. A replica that this specification
+        // does not have only gets its data back.
+        let first = exports.iter().find(|first| first.spec.name == spec.name);
+        let is_started =
+            first.is_some_and(|first| first.spec.instances().any(|name| name == record.name));
+        if !is_started {
+            continue;
+        }
+
+        let missing_secrets = spec
+            .secrets
+            .iter()
+            .filter(|name| secrets.iter().all(|secret| secret.name != **name))
+            .cloned()
+            .collect();
+        imported.push(ImportedData {
             name: record.name.clone(),
             taken: record.taken,
             missing_secrets,
-            unprotected,
+            unprotected: spec.unprotected_places(),
             notes: stack_gaps::import_notes(spec, &text_parts),
-        }
-    };
+        });
+    }
 
-    // An agent gets the specification of its first replica. Further ones only get their data back.
-    let is_started = |export: &&FoundExport| {
-        let first = exports.iter().find(|first| first.spec.name == export.spec.name);
-        first.is_some_and(|first| first.spec.instances().any(|name| name == export.record.name))
-    };
-    let rows: Vec<ImportedData> = exports.iter().filter(is_started).map(row).collect();
-    let names: Vec<Name> = exports.iter().map(|export| export.record.name.clone()).collect();
-    running.run(node, names, Box::pin(start_exports(node.clone(), exports))).await?;
-    Ok(rows)
+    Ok(imported)
 }
 
 /// Drops the exports that an earlier agent of the same name has left. The error names a replica
@@ -365,10 +433,12 @@ pub(crate) async fn import(
 fn current_instances(mut exports: Vec<FoundExport>) -> Result<Vec<FoundExport>, String> {
     let mut by_time: Vec<&FoundExport> = exports.iter().collect();
     by_time.sort_by_key(|export| export.record.taken);
-    let sets: BTreeMap<Name, DataSetId> = by_time
-        .iter()
-        .map(|export| (export.spec.name.clone(), export.record.version.set))
-        .collect();
+
+    // The newest export of each agent is inserted last, and so decides its data set.
+    let mut sets: BTreeMap<Name, DataSetId> = BTreeMap::new();
+    for export in by_time {
+        sets.insert(export.spec.name.clone(), export.record.version.set);
+    }
     exports.retain(|export| sets.get(&export.spec.name) == Some(&export.record.version.set));
 
     for name in exports.iter().flat_map(|export| export.spec.instances()) {
@@ -379,6 +449,7 @@ fn current_instances(mut exports: Vec<FoundExport>) -> Result<Vec<FoundExport>, 
             ));
         }
     }
+
     Ok(exports)
 }
 
@@ -389,37 +460,54 @@ async fn start_exports(
 ) -> Result<(), DataOperationError> {
     let content = &node.parts.content;
     let _guard = content.store().guard();
+
     let mut agents = BTreeMap::<Name, NewAgent>::new();
     for FoundExport { folder, record, mut spec, spec_digest } in exports {
-        let changed = || BackupError::ChangedExport { folder: folder.display().to_string() };
         let mut files =
             replace::store_folder(&node, &record.name, folder.join(FILES), Vec::new()).await?;
         if files.digest != record.digest || spec_digest != record.spec_digest {
-            return Err(changed().into());
+            return Err(changed_export(&folder));
         }
+
         if let Some(owners) = record.owners {
             let id = files.content;
-            let result = content.run(move |store| store.put_with_ownership(id, &owners)).await;
-            files = result.map_err(|error| folder_error(&folder, error))?;
+            files = content
+                .run(move |store| store.put_with_ownership(id, &owners))
+                .await
+                .map_err(|error| folder_error(&folder, error))?;
         }
+
         if let Runtime::Program(Program { tree: Some(tree), .. }) = &mut spec.runtime {
             let program = folder.join(PROGRAM);
-            let result = content.run(move |store| store.summary(store.put_tree(&program)?)).await;
-            let stored = result.map_err(|error| folder_error(&folder, error))?;
+            let stored = content
+                .run(move |store| store.summary(store.put_tree(&program)?))
+                .await
+                .map_err(|error| folder_error(&folder, error))?;
             if Some(stored.digest) != record.program_digest {
-                return Err(changed().into());
+                return Err(changed_export(&folder));
             }
+
             *tree = stored.content;
             content.provide(*tree);
         }
+
         // Pin the agent to this node, because the node to which it was pinned belongs to another
         // cluster.
-        let pin = (spec.placement.strategy == PlacementStrategy::Pinned).then(|| node.id());
-        let agent = agents.entry(spec.name.clone());
-        let agent = agent.or_insert(NewAgent { spec, pin, folders: BTreeMap::new() });
+        let is_pinned = spec.placement.strategy == PlacementStrategy::Pinned;
+        let pin = if is_pinned { Some(node.id()) } else { None };
+        let agent = agents.entry(spec.name.clone()).or_insert(NewAgent {
+            spec,
+            pin,
+            folders: BTreeMap::new(),
+        });
         agent.folders.insert(record.name, files.content);
     }
+
     replace::start_agents(&node, agents.into_values().collect()).await
+}
+
+fn changed_export(folder: &Path) -> DataOperationError {
+    BackupError::ChangedExport { folder: folder.display().to_string() }.into()
 }
 
 /// Returns the exports in a folder. The folder may hold the exports of all agents, those of one
@@ -434,12 +522,15 @@ fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport
     if folder.join(LOCK_FILE).exists() {
         return Ok(vec![read_last(folder)?]);
     }
+
     let mut exports = Vec::new();
     let mut errors = Vec::new();
     for entry in fs::read_dir(folder)? {
         let path = entry?.path();
+        // The lock file marks the folder of one agent.
         match path.join(LOCK_FILE).try_exists() {
             Ok(true) if may_hold_export(&path, names) => exports.push(read_last(&path)?),
+            // Nobody has asked for this export, so its damage must not prevent the import.
             Ok(true) => exports.extend(read_last(&path).ok()),
             Err(error) if path.is_dir() && may_hold_export(&path, names) => {
                 return Err(io::Error::other(format!(
@@ -451,23 +542,27 @@ fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport
             Ok(false) | Err(_) => {}
         }
     }
+
     if exports.is_empty() && !errors.is_empty() {
         let errors = errors.join("; ");
         return Err(io::Error::other(format!("it has no export that Covey can read: {errors}")));
     }
+
     exports.sort_by(|a, b| a.record.name.cmp(&b.record.name));
     Ok(exports)
 }
 
-/// Returns `true` if the name of `folder` is that of one of `names` or of its replica, or with
-/// `None` that of any agent. `lost+found` and `System Volume Information` are no such names.
+/// Returns `true` if `folder` is named after one of `names` or after its replica. With `None`, any
+/// valid name of an agent counts, which rules out `lost+found` and `System Volume Information`.
 fn may_hold_export(folder: &Path, names: Option<&[Name]>) -> bool {
     let text = folder.file_name().unwrap_or_default().to_string_lossy().replace("%2F", "/");
-    let replicated_agent = text.rsplit_once('.').filter(|(_, end)| end.parse::<u32>().is_ok());
-    let is_match = |name: &Name| {
-        name.as_str() == text || replicated_agent.is_some_and(|(agent, _)| agent == name.as_str())
+    let Some(names) = names else { return Name::new(&text).is_ok() };
+
+    let without_replica_number = match text.rsplit_once('.') {
+        Some((agent, number)) if number.parse::<u32>().is_ok() => agent,
+        _ => text.as_str(),
     };
-    names.map_or_else(|| Name::new(&text).is_ok(), |names| names.iter().any(is_match))
+    names.iter().any(|name| name.as_str() == text || name.as_str() == without_replica_number)
 }
 
 /// Returns the latest complete export of one agent. This is `previous` if an export was interrupted
@@ -477,13 +572,15 @@ fn last_export(folder: &Path) -> Option<PathBuf> {
 }
 
 fn read_last(folder: &Path) -> io::Result<FoundExport> {
-    read(last_export(folder).ok_or_else(|| {
-        io::Error::other(format!(
+    let Some(last) = last_export(folder) else {
+        return Err(io::Error::other(format!(
             "the export to {} was not finished; import an earlier one from there, if it has any, \
              and the other agents by name",
             folder.display()
-        ))
-    })?)
+        )));
+    };
+
+    read(last)
 }
 
 fn read(folder: PathBuf) -> io::Result<FoundExport> {

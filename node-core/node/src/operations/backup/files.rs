@@ -1,11 +1,15 @@
 //! Files of snapshots: lists, differences and downloads.
+//!
+//! A snapshot is a *tree* in the content store: its *pages* list the files, and its *chunks* hold
+//! their bytes. Listing and comparing fetch only the pages from other members; a download fetches
+//! the chunks too. Each operation holds a guard, so that the store evicts nothing that it uses.
 
 use std::{
     fs, io,
     path::{Path, PathBuf},
 };
 
-use covey_blobs::{ContentError, ContentStore, FileChange, FileInfo, FileKind};
+use covey_blobs::{ContentError, FileChange, FileInfo, FileKind};
 use covey_types::{ContentId, Name};
 
 use super::{
@@ -37,11 +41,13 @@ pub(crate) async fn list(
     let path = snapshot_path(node, &name, path.as_deref()).await?.unwrap_or_default();
     let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
+
     let _guard = content.store().guard();
     let id = fetch_pages(content, &selection).await?;
     let folder = path.clone();
     let result = content.run(move |store| Ok(children(&folder, store.list(id, &folder)?))).await;
     let mut entries = with_snapshot_hint(content, &history, &path, result).await?;
+
     let total = entries.len() as u64;
     entries.truncate(limit);
     Ok(FileListing { entries, total })
@@ -59,22 +65,25 @@ pub(crate) async fn diff(
     let history = History::collect(node, &name).await?;
     let from = history.select(Some(&from))?;
     let to = history.select(to.as_deref())?;
+
     let _guard = content.store().guard();
-    let from = fetch_pages(content, &from).await?;
-    let to = fetch_pages(content, &to).await?;
-    let changes = content.run(move |store| store.diff(from, to)).await?;
-    let row = |change: &FileChange| {
-        let (file, kind) = match change {
-            FileChange::Added(file) => (file, PathChangeKind::Added),
-            FileChange::Removed(file) => (file, PathChangeKind::Removed),
-            FileChange::Changed { after, .. } => (after, PathChangeKind::Changed),
-        };
-        PathChange { path: escape(&file.path), kind }
-    };
+    let from_tree = fetch_pages(content, &from).await?;
+    let to_tree = fetch_pages(content, &to).await?;
+    let changes = content.run(move |store| store.diff(from_tree, to_tree)).await?;
+
     Ok(FileChanges {
-        changes: changes.iter().take(limit).map(row).collect(),
+        changes: changes.iter().take(limit).map(path_change).collect(),
         total: changes.len() as u64,
     })
+}
+
+fn path_change(change: &FileChange) -> PathChange {
+    let (file, kind) = match change {
+        FileChange::Added(file) => (file, PathChangeKind::Added),
+        FileChange::Removed(file) => (file, PathChangeKind::Removed),
+        FileChange::Changed { after, .. } => (after, PathChangeKind::Changed),
+    };
+    PathChange { path: escape(&file.path), kind }
 }
 
 /// Writes the intact files of a snapshot to a new or empty folder of this computer.
@@ -88,18 +97,28 @@ pub(crate) async fn download(
     let path = snapshot_path(node, &name, path.as_deref()).await?;
     let folder = local_folder(folder)?;
     let content = &node.parts.content;
+
     let target = folder.clone();
-    let check_result = content.run(move |_| Ok(check_empty(&target)?)).await;
-    check_result.map_err(|error| unusable_folder(&folder, error))?;
+    content
+        .run(move |_| Ok(check_empty(&target)?))
+        .await
+        .map_err(|error| unusable_folder(&folder, error))?;
 
     let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
-    let spec = node.read(move |node| node.spec(&name).cloned()).await?.filter(|_| path.is_none());
-    let unprotected = spec.map(|spec| spec.places_outside(Some(&selection.snapshot)));
+
+    // A download of the whole snapshot also tells the person what the snapshot leaves out.
+    let unprotected = match node.read(move |node| node.spec(&name).cloned()).await? {
+        Some(spec) if path.is_none() => spec.places_outside(Some(&selection.snapshot)),
+        _ => Vec::new(),
+    };
 
     let _guard = content.store().guard();
     let id = match path {
-        Some(path) => tree_with_only_path(content, &history, &selection, path).await?.0,
+        Some(path) => {
+            let (tree, _paths) = tree_with_only_path(content, &history, &selection, path).await?;
+            tree
+        }
         None => selection.snapshot.files.content,
     };
     match fetch_intact(content, id, &selection).await {
@@ -107,15 +126,19 @@ pub(crate) async fn download(
         Ok(()) | Err(ContentFetchError::NoHolder(_)) => {}
         Err(error) => return Err(error.into()),
     }
+
     let target = folder.clone();
-    let skipped_paths = content.run(move |store| store.salvage(id, &target)).await;
-    let skipped_paths = skipped_paths.map_err(|error| folder_error(&folder, error))?;
+    let skipped_paths = content
+        .run(move |store| store.salvage(id, &target))
+        .await
+        .map_err(|error| folder_error(&folder, error))?;
+
     let paths = skipped_paths.iter().take(MAX_SKIPPED_PATHS).map(ToString::to_string).collect();
     Ok(WrittenSnapshot {
         snapshot: selection.view,
         folder: folder.display().to_string(),
         left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
-        unprotected: unprotected.unwrap_or_default(),
+        unprotected,
         notes: Vec::new(),
     })
 }
@@ -139,15 +162,20 @@ pub(super) async fn tree_with_only_path(
     source: &SelectedSnapshot,
     path: PathBuf,
 ) -> Result<(ContentId, Vec<Vec<u8>>), DataOperationError> {
+    // Ignore a failed fetch: the local pages may cover `path`, and `graft` fails if they do not.
+    if let Err(error) = fetch_pages(content, source).await {
+        tracing::debug!(%error, "cannot fetch the file list of a snapshot; using the local pages");
+    }
+
     let id = source.snapshot.files.content;
     let graft_path = path.clone();
-    // Ignore a failed fetch: the local pages may cover `path`, and `graft` fails if they do not.
-    drop(fetch_pages(content, source).await);
-    let graft = move |store: &ContentStore| {
-        let paths = store.file_group(id, &graft_path)?;
-        Ok((store.graft(None, id, &paths)?.content, paths))
-    };
-    let tree = content.run(graft).await;
+    let tree = content
+        .run(move |store| {
+            let paths = store.file_group(id, &graft_path)?;
+            Ok((store.graft(None, id, &paths)?.content, paths))
+        })
+        .await;
+
     with_snapshot_hint(content, history, &path, tree).await
 }
 
@@ -159,7 +187,10 @@ pub(super) async fn check_separable(
 ) -> Result<(), DataOperationError> {
     let id = source.snapshot.files.content;
     let text = escape(&path);
-    match content.run(move |store| Ok(store.database_around(id, &path)?.map(escape))).await? {
+
+    let database =
+        content.run(move |store| Ok(store.database_around(id, &path)?.map(escape))).await?;
+    match database {
         Some(folder) => Err(BackupError::PartOfDatabase { path: text, folder }.into()),
         None => Ok(()),
     }
@@ -180,8 +211,7 @@ pub(super) async fn fetch_pages(
     source: &SelectedSnapshot,
 ) -> Result<ContentId, DataOperationError> {
     let id = source.snapshot.files.content;
-    let missing = move |store: &ContentStore| store.missing_pages(id);
-    content.fetch_objects(id, &source.view.nodes, missing).await?;
+    content.fetch_objects(id, &source.view.nodes, move |store| store.missing_pages(id)).await?;
     Ok(id)
 }
 
@@ -195,16 +225,18 @@ async fn with_snapshot_hint<T>(
     if !matches!(result, Err(ContentError::NoFile { .. })) {
         return Ok(result?);
     }
+
     let mut latest = None;
     for candidate in history.all().collect::<Vec<_>>() {
-        let (Ok(id), path) = (fetch_pages(content, &candidate).await, path.to_owned()) else {
-            continue;
-        };
+        let Ok(id) = fetch_pages(content, &candidate).await else { continue };
+
+        let path = path.to_owned();
         if content.run(move |store| store.list(id, &path)).await.is_ok() {
             latest = Some(candidate.view.short_id().to_owned());
             break;
         }
     }
+
     Err(BackupError::NoFile { path: escape(path), latest }.into())
 }
 
@@ -219,6 +251,7 @@ fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
             FileKind::File => ListedKind::File,
             FileKind::Link => ListedKind::Link,
         };
+
         if path == folder || path.parent() == Some(folder) {
             let name = escape(Path::new(path.file_name().unwrap_or_default()));
             entries.push(ListedFile { name, kind, size, modified });
@@ -226,6 +259,7 @@ fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
             subfolder.size = subfolder.size.saturating_add(size);
         }
     }
+
     entries
 }
 

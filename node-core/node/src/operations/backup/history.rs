@@ -1,4 +1,9 @@
-//! History of an agent's data: the catalogs of the reachable members, merged by the ids of snapshots.
+//! History of an agent's data, merged from the snapshots that the reachable members store.
+//!
+//! Every node knows the *tips* from gossip: the snapshots from which no other snapshot descends.
+//! For the earlier snapshots, each member has to be asked. The *standing* of a snapshot is its
+//! relation to the current data, such as newest, earlier or conflict. The *holder* is the node that
+//! used the data folder last.
 
 use std::{
     cmp::Reverse,
@@ -12,7 +17,7 @@ use covey_node_logic::{
 };
 use covey_os::clock;
 use covey_types::{
-    Name, NodeId,
+    Name, NodeId, Wall,
     agent::{Catalog, Confirmation, DataSnapshot, SnapshotCause},
 };
 use futures::future::join_all;
@@ -42,27 +47,50 @@ pub(crate) struct SelectedSnapshot {
 /// State of the data of one agent name, as this node knows it without querying other members.
 struct KnownData {
     name: Name,
+    /// Whether an agent or replica of this name exists, and has a data folder.
     has_agent: bool,
     status: DataStatus,
 }
 
 impl KnownData {
     fn from_node(node: &Node, name: Name) -> Self {
-        let spec = node.spec(&name).filter(|spec| spec.data.is_some());
-        let has_agent = spec.is_some_and(|spec| spec.instances().any(|instance| instance == name));
+        let has_agent = node.spec(&name).is_some_and(|spec| {
+            spec.data.is_some() && spec.instances().any(|instance| instance == name)
+        });
         Self { status: node.data_status(&name).unwrap_or_default(), has_agent, name }
     }
 
-    /// Returns the snapshots from which no other one descends.
-    fn tips(&self) -> impl Iterator<Item = StoredSnapshot> {
+    /// Reads the state of all names with data: the `agents` with a data folder, and any other name
+    /// that still has snapshots.
+    fn all(node: &Node, agents: Vec<Name>) -> Vec<Self> {
+        let names: BTreeSet<Name> = agents.into_iter().chain(node.data_names()).collect();
+        names
+            .into_iter()
+            .map(|name| Self::from_node(node, name))
+            .filter(|known| known.has_agent || !known.tips().is_empty())
+            .collect()
+    }
+
+    /// Returns the snapshots from which no other snapshot descends.
+    fn tips(&self) -> Vec<StoredSnapshot> {
         let DataStatus { newest, conflicts, earlier, wait, .. } = &self.status;
-        let conflicts = conflicts.iter().map(|conflict| StoredSnapshot {
-            snapshot: conflict.snapshot.clone(),
-            nodes: conflict.nodes.clone(),
-        });
-        let offer = wait.iter().filter_map(|wait| wait.offer.clone());
-        let offer = offer.map(|snapshot| StoredSnapshot { snapshot, nodes: Vec::new() });
-        offer.chain(newest.iter().chain(earlier).cloned()).chain(conflicts)
+
+        let mut tips = Vec::new();
+        if let Some(wait) = wait
+            && let Some(offer) = &wait.offer
+        {
+            tips.push(StoredSnapshot { snapshot: offer.clone(), nodes: Vec::new() });
+        }
+        tips.extend(newest.clone());
+        tips.extend_from_slice(earlier);
+        for conflict in conflicts {
+            tips.push(StoredSnapshot {
+                snapshot: conflict.snapshot.clone(),
+                nodes: conflict.nodes.clone(),
+            });
+        }
+
+        tips
     }
 
     /// Returns the standing of a snapshot; `None` if the snapshot is later than the newest one that
@@ -70,9 +98,9 @@ impl KnownData {
     fn standing(&self, snapshot: &DataSnapshot) -> Option<SnapshotStanding> {
         let status = &self.status;
         let id = snapshot.id();
+
         if let Some(conflict) = status.conflicts.iter().find(|stored| stored.snapshot.id() == id) {
-            let is_minor = conflict.is_minor;
-            return Some(if is_minor {
+            return Some(if conflict.is_minor {
                 SnapshotStanding::LastSeconds
             } else {
                 SnapshotStanding::Conflict
@@ -81,15 +109,19 @@ impl KnownData {
         if status.earlier.iter().any(|stored| stored.snapshot.id() == id) {
             return Some(SnapshotStanding::Removed);
         }
+
+        // Any other snapshot gets its standing from the tip that it leads to.
         let precedes = |tip: &DataSnapshot| tip.version.may_descend_from(&snapshot.version);
         let is_removed = status.earlier.iter().any(|stored| precedes(&stored.snapshot));
         let is_off_history =
             is_removed || status.conflicts.iter().any(|stored| precedes(&stored.snapshot));
+
         match status.newest.as_ref().map(|newest| &newest.snapshot) {
             Some(newest) if newest.id() == id => Some(SnapshotStanding::Newest),
             Some(newest) if precedes(newest) => Some(SnapshotStanding::Earlier),
             None if is_removed && !self.has_agent => Some(SnapshotStanding::Earlier),
-            Some(_) | None => is_off_history.then_some(SnapshotStanding::Superseded),
+            _ if is_off_history => Some(SnapshotStanding::Superseded),
+            _ => None,
         }
     }
 }
@@ -99,48 +131,36 @@ impl History {
     pub(crate) async fn all_tips(node: &NodeHandle) -> Result<Vec<Self>, AskError> {
         let views = node.view_now().await?;
         let agents: Vec<Name> = views.agents.iter().map(|agent| agent.id.clone()).collect();
-        let read_local_data = |node: &Node| {
-            let names: BTreeSet<Name> = agents.into_iter().chain(node.data_names()).collect();
-            let entries = names.into_iter().map(|name| KnownData::from_node(node, name));
-            entries
-                .filter(|local_data| local_data.has_agent || local_data.tips().next().is_some())
-                .collect::<Vec<_>>()
-        };
-        let entries = node.read(read_local_data).await?;
-        Ok(entries
-            .into_iter()
-            .map(|local_data| Self::new(local_data, BTreeMap::new(), &views))
-            .collect())
+
+        let entries = node.read(move |node| KnownData::all(node, agents)).await?;
+        Ok(entries.into_iter().map(|known| Self::new(known, BTreeMap::new(), &views)).collect())
     }
 
     /// Returns the newest snapshot, the conflicts and the data of removed agents of one name.
     pub(crate) async fn tips(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let name = name.clone();
         let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
-        Ok(Self::new(local_data, BTreeMap::new(), &*node.view_now().await?))
+        let views = node.view_now().await?;
+        Ok(Self::new(local_data, BTreeMap::new(), &views))
     }
 
     /// Returns all snapshots of a name on the live members.
     pub(crate) async fn collect(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let views = node.view_now().await?;
+        let net = &node.parts.net;
+        let host = &node.parts.host;
+
         let mut queries = Vec::new();
         for member in &views.nodes {
             if member.this || may_respond(member.state) {
                 let id = member.id;
                 queries.push(async move {
-                    (
-                        id,
-                        snapshot_catalogs::snapshots_on(
-                            &node.parts.net,
-                            &node.parts.host,
-                            id,
-                            name,
-                        )
-                        .await,
-                    )
+                    let response = snapshot_catalogs::snapshots_on(net, host, id, name).await;
+                    (id, response)
                 });
             }
         }
+
         let mut snapshots_by_id = BTreeMap::new();
         let mut silent = Vec::new();
         for (member, response) in join_all(queries).await {
@@ -149,16 +169,10 @@ impl History {
                 continue;
             };
             for snapshot in snapshots {
-                let id = snapshot.id().to_string();
-                let label = snapshot.before_update;
-                let row = snapshots_by_id
-                    .entry(id)
-                    .or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
-                row.nodes.push(member);
-                let labels = row.snapshot.before_update.into_iter().chain(label);
-                row.snapshot.before_update = labels.max_by_key(|label| label.last);
+                add_copy(&mut snapshots_by_id, snapshot, member);
             }
         }
+
         let name = name.clone();
         let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
         let mut history = Self::new(local_data, snapshots_by_id, &views);
@@ -178,40 +192,18 @@ impl History {
             row.nodes.sort_unstable();
             row.nodes.dedup();
         }
-        let newest = local_data.status.newest.as_ref().map(|newest| &newest.snapshot);
-        let row = |stored: &StoredSnapshot| {
-            let mut view = snapshot_view(stored, local_data.standing(&stored.snapshot)?);
-            let sides = newest.map(|newest| [newest, &stored.snapshot]);
-            let is_common_ancestor = |candidate: &&DataSnapshot| {
-                sides.iter().flatten().all(|side| side.version.descends_from(&candidate.version))
-            };
-            // For a conflict, find the time at which it diverged from the newest snapshot.
-            if sides.is_some() && view.standing.is_undecided() {
-                let candidates = snapshots.values().map(|candidate| &candidate.snapshot);
-                view.since =
-                    candidates.filter(is_common_ancestor).map(|candidate| candidate.taken).max();
-            }
-            Some(view)
-        };
-        let mut rows: Vec<SnapshotView> = snapshots.values().filter_map(row).collect();
-        // Put the newest snapshot first, even if a wrong clock gave earlier ones a later time.
-        rows.sort_by_key(|row| (row.standing != SnapshotStanding::Newest, Reverse(row.taken)));
-        let offer = |offer: &DataSnapshot| {
-            let nodes = &snapshots.get(&offer.id().to_string())?.nodes;
-            let is_up = |node: &&NodeId| {
-                views.nodes.iter().any(|member| member.id == **node && may_respond(member.state))
-            };
-            let node = nodes.iter().find(is_up).copied().unwrap_or(views.status.node);
-            Some(SnapshotOffer { node, taken: offer.taken })
-        };
+
+        let rows = snapshot_views(&local_data, &snapshots);
         let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
             holder: wait.holder,
-            offer: wait.offer.as_ref().and_then(offer),
+            offer: wait.offer.as_ref().and_then(|offer| offer_view(offer, &snapshots, views)),
             needs_holder: wait.needs_holder,
         });
+
         // Report no risk while the agent waits, because the latest changes are then on the absent
         // holder.
-        let risk = describe_risks(&local_data.status, views).filter(|_| wait.is_none());
+        let risk = if wait.is_none() { describe_risks(&local_data.status, views) } else { None };
+
         let KnownData { name, has_agent, .. } = local_data;
         let view = DataHistory { name, has_agent, snapshots: rows, silent: Vec::new(), wait, risk };
         Self { view, snapshots }
@@ -219,19 +211,27 @@ impl History {
 
     /// Returns the snapshot that the selector `text` names; by default the newest.
     pub(crate) fn select(&self, text: Option<&str>) -> Result<SelectedSnapshot, BackupError> {
-        let parse = |text| SnapshotSelector::parse_local(text, clock::wall());
-        self.find(&text.map_or(Ok(SnapshotSelector::Newest), parse)?)
+        let selector = match text {
+            Some(text) => SnapshotSelector::parse_local(text, clock::wall())?,
+            None => SnapshotSelector::Newest,
+        };
+        self.find(&selector)
     }
 
-    /// Returns the latest snapshot that a version of the specification left to an update.
+    /// Returns the last snapshot from before the agent was updated from `version`.
     pub(crate) fn left_by(&self, version: u32) -> Result<SelectedSnapshot, BackupError> {
-        let is_candidate = |selected: &SelectedSnapshot| {
-            matches!(selected.view.standing, SnapshotStanding::Newest | SnapshotStanding::Earlier)
-                && selected.snapshot.before_update.is_some_and(|label| label.covers(version))
-        };
-        let candidates = self.all().filter(is_candidate);
-        let latest = candidates.max_by_key(|selected| selected.snapshot.version.position());
-        latest.ok_or_else(|| BackupError::NoWayBack { name: self.view.name.clone(), version })
+        self.all()
+            .filter(|selected| {
+                matches!(
+                    selected.view.standing,
+                    SnapshotStanding::Newest | SnapshotStanding::Earlier
+                )
+            })
+            .filter(|selected| {
+                selected.snapshot.before_update.is_some_and(|label| label.covers(version))
+            })
+            .max_by_key(|selected| selected.snapshot.version.position())
+            .ok_or_else(|| BackupError::NoWayBack { name: self.view.name.clone(), version })
     }
 
     /// Returns the snapshot that a selector selects.
@@ -248,10 +248,11 @@ impl History {
     /// Returns the catalog of a node that has received every snapshot, also those that are later
     /// than the newest one in the view.
     pub(crate) fn as_catalog(&self) -> Catalog {
-        let mut stored: Vec<&StoredSnapshot> = self.snapshots.values().collect();
-        stored.sort_by_key(|stored| stored.snapshot.taken);
+        let mut by_time: Vec<&StoredSnapshot> = self.snapshots.values().collect();
+        by_time.sort_by_key(|stored| stored.snapshot.taken);
+
         let mut catalog = Catalog::default();
-        for stored in stored {
+        for stored in by_time {
             catalog.add(stored.snapshot.clone());
         }
         catalog
@@ -273,10 +274,12 @@ pub(crate) async fn discard(
     if id.is_empty() {
         return Err(BackupError::Selector { text: id }.into());
     }
+
     let selection = history.find(&SnapshotSelector::Id(id.to_ascii_lowercase()))?;
     if !selection.view.standing.is_undecided() {
         return Err(BackupError::NotDiscardable { id }.into());
     }
+
     Ok(node.execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() }).await?)
 }
 
@@ -285,8 +288,9 @@ pub(crate) async fn accept_loss(
     node: &NodeHandle,
     name: Name,
 ) -> Result<DataWaitView, DataOperationError> {
-    let wait = History::tips(node, &name).await?.view.wait;
-    let wait = wait.ok_or_else(|| BackupError::NotWaiting { name: name.clone() })?;
+    let history = History::tips(node, &name).await?;
+    let Some(wait) = history.view.wait else { return Err(BackupError::NotWaiting { name }.into()) };
+
     node.execute(Command::AcceptDataLoss { name }).await?;
     Ok(wait)
 }
@@ -296,9 +300,80 @@ pub(super) fn may_respond(state: NodeState) -> bool {
     !matches!(state, NodeState::Down | NodeState::Left | NodeState::Sleeping)
 }
 
+/// Records that `member` stores `snapshot`.
+fn add_copy(
+    snapshots: &mut BTreeMap<String, StoredSnapshot>,
+    snapshot: DataSnapshot,
+    member: NodeId,
+) {
+    let id = snapshot.id().to_string();
+    let label = snapshot.before_update;
+    let stored = snapshots.entry(id).or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
+    stored.nodes.push(member);
+
+    // The label is added after the snapshot was taken, so members may differ. The latest one wins.
+    if let Some(label) = label
+        && stored.snapshot.before_update.is_none_or(|known| known.last <= label.last)
+    {
+        stored.snapshot.before_update = Some(label);
+    }
+}
+
+/// Returns the views of all snapshots that have a standing, the newest first.
+fn snapshot_views(
+    local_data: &KnownData,
+    snapshots: &BTreeMap<String, StoredSnapshot>,
+) -> Vec<SnapshotView> {
+    let mut rows = Vec::new();
+    for stored in snapshots.values() {
+        let Some(standing) = local_data.standing(&stored.snapshot) else { continue };
+
+        let mut view = snapshot_view(stored, standing);
+        if view.standing.is_undecided()
+            && let Some(newest) = &local_data.status.newest
+        {
+            view.since = diverged_at(&newest.snapshot, &stored.snapshot, snapshots);
+        }
+        rows.push(view);
+    }
+
+    // Put the newest snapshot first, even if a wrong clock gave earlier ones a later time.
+    rows.sort_by_key(|row| (row.standing != SnapshotStanding::Newest, Reverse(row.taken)));
+    rows
+}
+
+/// Returns the time of the latest common ancestor of two snapshots, if one is still stored.
+fn diverged_at(
+    left: &DataSnapshot,
+    right: &DataSnapshot,
+    snapshots: &BTreeMap<String, StoredSnapshot>,
+) -> Option<Wall> {
+    snapshots
+        .values()
+        .map(|stored| &stored.snapshot)
+        .filter(|ancestor| left.version.descends_from(&ancestor.version))
+        .filter(|ancestor| right.version.descends_from(&ancestor.version))
+        .map(|ancestor| ancestor.taken)
+        .max()
+}
+
+/// Describes the snapshot from which a waiting agent could start, and a reachable node that has it.
+fn offer_view(
+    offer: &DataSnapshot,
+    snapshots: &BTreeMap<String, StoredSnapshot>,
+    views: &Views,
+) -> Option<SnapshotOffer> {
+    let stored = snapshots.get(&offer.id().to_string())?;
+    let reachable = stored.nodes.iter().copied().find(|node| {
+        views.nodes.iter().any(|member| member.id == *node && may_respond(member.state))
+    });
+
+    Some(SnapshotOffer { node: reachable.unwrap_or(views.status.node), taken: offer.taken })
+}
+
 fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> SnapshotView {
     let StoredSnapshot { snapshot, nodes } = stored;
-    let cause = match snapshot.cause {
+    let plain_cause = match snapshot.cause {
         SnapshotCause::Running => "",
         SnapshotCause::Stopped => "at a stop",
         SnapshotCause::Killed => "killed at its stop",
@@ -310,12 +385,13 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
         Some(label) => format!("before the update from version {}", label.last),
         None if snapshot.precedence.edits.is_some() => "edited in the original folders".to_owned(),
         None if snapshot.trial.is_some() => "during an update".to_owned(),
-        // Beside a conflict, this note would pass for all that a person has to decide about.
+        // On a conflict, this note would suggest that nothing else is at stake in the decision.
         None if snapshot.amendment.count > 0 && !standing.is_undecided() => {
             "permissions or times changed".to_owned()
         }
-        None => cause.to_owned(),
+        None => plain_cause.to_owned(),
     };
+
     SnapshotView {
         id: snapshot.id().to_string(),
         standing,
@@ -339,7 +415,8 @@ fn describe_risks(status: &DataStatus, views: &Views) -> Option<String> {
     if status.confirmation != Confirmation::Confirmed {
         sentences.push(UNCONFIRMED.to_owned());
     }
-    (!sentences.is_empty()).then(|| sentences.join(" "))
+
+    if sentences.is_empty() { None } else { Some(sentences.join(" ")) }
 }
 
 fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
@@ -367,6 +444,8 @@ fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
 }
 
 fn node_name(views: &Views, node: NodeId) -> String {
-    let member = views.nodes.iter().find(|member| member.id == node);
-    member.map_or_else(|| node.short(), |member| member.name.clone())
+    match views.nodes.iter().find(|member| member.id == node) {
+        Some(member) => member.name.clone(),
+        None => node.short(),
+    }
 }

@@ -22,6 +22,7 @@ pub(crate) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
         (Ok(rest), Some(home)) => home.join(rest),
         _ => path.to_owned(),
     };
+
     if path.is_absolute() {
         Ok(path)
     } else {
@@ -44,14 +45,21 @@ pub(super) async fn snapshot_path(
     let name = name.clone();
     let spec = node.read(move |node| node.spec(&name).cloned()).await?;
 
-    let in_mount = spec.and_then(|spec| path_in_mount(spec.compose_project()?, text?));
+    let project = spec.as_ref().and_then(|spec| spec.compose_project());
+    let in_mount = match (project, text) {
+        (Some(project), Some(text)) => path_in_mount(project, text),
+        _ => None,
+    };
     Ok(parse_snapshot_path(in_mount.as_deref().or(text))?)
 }
 
-/// Converts an absolute path to one in the data folder; `None` unless its innermost mount is data.
+/// Converts an absolute path to its path in the data folder; `None` unless the innermost mount that
+/// contains it has the class `data`.
 fn path_in_mount(project: &Project, text: &str) -> Option<String> {
-    let sources = project.mounts.keys().filter(|source| source.starts_with('/'));
-    let (source, rest) = sources
+    let (source, rest) = project
+        .mounts
+        .keys()
+        .filter(|source| source.starts_with('/'))
         .filter_map(|source| Some((source, Path::new(text).strip_prefix(source).ok()?)))
         .max_by_key(|(source, _)| source.len())?;
 
@@ -61,6 +69,7 @@ fn path_in_mount(project: &Project, text: &str) -> Option<String> {
 /// Parses a path relative to the root of a snapshot; `None` for the root.
 fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
     let text = text.unwrap_or_default();
+
     let mut relative_path = PathBuf::new();
     for part in unescape(text).components() {
         match part {
@@ -71,32 +80,42 @@ fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupErro
             }
         }
     }
-    Ok(Some(relative_path).filter(|path| !path.as_os_str().is_empty()))
+
+    if relative_path.as_os_str().is_empty() { Ok(None) } else { Ok(Some(relative_path)) }
 }
 
 /// Returns a path in a snapshot as a text, with `\xNN` for each byte that is not UTF-8.
 pub(super) fn escape(path: &Path) -> String {
     let mut text = String::new();
     for chunk in path.as_os_str().as_encoded_bytes().utf8_chunks() {
+        // A literal `\x` gets its backslash escaped, so that it is not read back as an escape.
         text.push_str(&chunk.valid().replace(ESCAPE, "\\x5cx"));
         for byte in chunk.invalid() {
             // Cannot fail: the target is a string.
-            let _written = write!(text, "{ESCAPE}{byte:02x}");
+            let _ = write!(text, "{ESCAPE}{byte:02x}");
         }
     }
+
     text
 }
 
+/// Reverses `escape`. A `\x` without two hexadecimal digits stands for itself.
 fn unescape(text: &str) -> PathBuf {
     let mut parts = text.split(ESCAPE);
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();
+
     for part in parts {
-        let parse_byte = |(digits, rest)| Some((u8::from_str_radix(digits, 16).ok()?, rest));
-        match part.split_at_checked(2).and_then(parse_byte) {
-            Some((byte, rest)) => bytes.extend([byte].iter().chain(rest.as_bytes())),
-            None => bytes.extend(ESCAPE.bytes().chain(part.bytes())),
+        if let Some((digits, rest)) = part.split_at_checked(2)
+            && let Ok(byte) = u8::from_str_radix(digits, 16)
+        {
+            bytes.push(byte);
+            bytes.extend_from_slice(rest.as_bytes());
+        } else {
+            bytes.extend_from_slice(ESCAPE.as_bytes());
+            bytes.extend_from_slice(part.as_bytes());
         }
     }
+
     path_from_bytes(bytes)
 }
 

@@ -1,5 +1,8 @@
-//! Protection of each mount of a stack. It is read from the snapshots that exist and from the
-//! records of exports, and never concluded from the class.
+//! Protection of each mount of a stack: its newest snapshot, its second copy and its last export.
+//!
+//! The class of a mount says only what should happen to its files. What this module reports is
+//! read from the snapshots that exist and from the records of exports, never inferred from the
+//! class.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -7,7 +10,7 @@ use covey_blobs::{ContentError, ContentStore};
 use covey_node_logic::node::NodeState;
 use covey_types::{
     ContentId, Name, NodeId, Wall,
-    agent::{MountClass, MountReason, MountRecord, Project},
+    agent::{MountClass, MountReason, Project},
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -30,11 +33,12 @@ pub struct MountView {
     pub choices: Vec<MountClass>,
     /// Path in snapshots and exports; `None` unless the class is data.
     pub data_path: Option<String>,
-    /// Size in the newest snapshot, in bytes; `None` without one, and within another mount.
+    /// Size in the newest snapshot, in bytes; `None` without a snapshot, and for a mount that lies
+    /// within another mount.
     pub bytes: Option<u64>,
     /// Time of the newest snapshot, if that contains the mount.
     pub snapshot: Option<Wall>,
-    /// `true` if two reachable computers have that snapshot, or one of a moment before.
+    /// `true` if two reachable computers have that snapshot, or a snapshot from shortly before.
     pub has_second_copy: bool,
     /// Time of the newest snapshot with the mount that a reachable computer has exported. The
     /// export may have been deleted since.
@@ -44,9 +48,12 @@ pub struct MountView {
 /// Copies of the data of a stack.
 #[derive(Debug, Default)]
 struct Copies {
+    /// Time of the newest snapshot.
     taken: Option<Wall>,
+    /// Bytes of each volume and mount in that snapshot, by its path there.
     sizes: BTreeMap<String, u64>,
     has_second_copy: bool,
+    /// Last export of this data by each reachable member.
     exports: Vec<LastExport>,
 }
 
@@ -61,11 +68,16 @@ pub(crate) async fn mounts(
     let mut views = Vec::from_iter(sources.iter().map(|source| copies.view(project, source)));
 
     let prefix = format!("{}/", Project::VOLUMES_FOLDER);
-    let volumes = copies.sizes.keys().filter_map(|path| path.strip_prefix(&prefix));
-    for volume in volumes.filter(|name| !sources.contains(name) && !name.starts_with('.')) {
+    for path in copies.sizes.keys() {
+        let Some(volume) = path.strip_prefix(&prefix) else { continue };
+        if sources.contains(volume) || volume.starts_with('.') {
+            continue;
+        }
+
         let reason = "a volume of an image, or of an earlier version".to_owned();
         views.push(MountView { reason, choices: Vec::new(), ..copies.view(project, volume) });
     }
+
     Ok(views)
 }
 
@@ -76,22 +88,27 @@ pub(super) fn sizes(
 ) -> Result<BTreeMap<String, u64>, ContentError> {
     let mut sizes = BTreeMap::<String, u64>::new();
     for folder in [Project::MOUNTS_FOLDER, Project::VOLUMES_FOLDER] {
-        match store.child_sizes(tree, Path::new(folder)) {
-            Ok(children) => sizes.extend(
-                children.iter().map(|(name, size)| (format!("{folder}/{}", name.display()), *size)),
-            ),
-            Err(ContentError::NoFile { .. }) => {}
-            Err(error) => return Err(error),
+        let children = match store.child_sizes(tree, Path::new(folder)) {
+            Err(ContentError::NoFile { .. }) => continue,
+            result => result?,
+        };
+
+        for (name, size) in children {
+            sizes.insert(format!("{folder}/{}", name.display()), size);
         }
     }
+
     Ok(sizes)
 }
 
 impl Copies {
+    /// Looks into the newest snapshot of a stack, and asks the live members for their exports.
     async fn find(node: &NodeHandle, name: &Name) -> Result<Self, DataOperationError> {
         let history = History::tips(node, name).await?;
-        let newest = history.select(None).ok().filter(|it| !it.view.standing.is_undecided());
-        let Some(newest) = newest else { return Ok(Self::default()) };
+        let newest = match history.select(None) {
+            Ok(newest) if !newest.view.standing.is_undecided() => newest,
+            _ => return Ok(Self::default()),
+        };
 
         let content = &node.parts.content;
         let _guard = content.store().guard();
@@ -102,36 +119,57 @@ impl Copies {
         let has_second_copy = node.read(move |node| node.has_second_copy(&agent)).await?;
 
         let views = node.view_now().await?;
-        let members: Vec<NodeId> =
-            views.nodes.iter().filter(|it| it.state == NodeState::Alive).map(|it| it.id).collect();
+        let members: Vec<NodeId> = views
+            .nodes
+            .iter()
+            .filter(|member| member.state == NodeState::Alive)
+            .map(|member| member.id)
+            .collect();
         let query = LastExportQuery { agent: name.clone() };
         let responses = node.parts.rpc.query_all(&members, &query).await;
-        let exports = responses.into_iter().filter_map(|(_, response)| response.flatten());
-        let exports = exports.filter(|export| export.set == newest.snapshot.version.set).collect();
+
+        // The export of an earlier agent of the same name does not protect this data.
+        let exports = responses
+            .into_iter()
+            .filter_map(|(_, response)| response.flatten())
+            .filter(|export| export.set == newest.snapshot.version.set)
+            .collect();
 
         Ok(Self { taken: Some(newest.snapshot.taken), sizes, has_second_copy, exports })
     }
 
     fn view(&self, project: &Project, source: &str) -> MountView {
+        // A mount within another data mount is protected as a part of that outer mount, its root.
         let (root, _) = project.data_root_of(source);
+        let is_root = root == source;
         let root_path = project.data_path(root).unwrap_or_default();
-        let bytes = self.sizes.get(&root_path).copied();
-        let exports = self.exports.iter().filter(|export| export.paths.contains(&root_path));
+        let root_bytes = self.sizes.get(&root_path).copied();
+        let is_in_snapshot = root_bytes.is_some();
+        let backup = self
+            .exports
+            .iter()
+            .filter(|export| export.paths.contains(&root_path))
+            .map(|export| export.taken)
+            .max();
 
         let is_local = source.starts_with('/') || project.external_volumes.contains(source);
-        let record = project.mounts.get(source).filter(|record| {
-            root == source && (is_local || record.reason != MountReason::Unexamined)
-        });
+        let choices = match project.mounts.get(source) {
+            Some(record) if is_root && (is_local || record.reason != MountReason::Unexamined) => {
+                record.class_choices()
+            }
+            _ => Vec::new(),
+        };
+
         MountView {
             source: source.to_owned(),
             class: project.mount_class(source),
             reason: project.mount_reason(source),
-            choices: record.map(MountRecord::class_choices).unwrap_or_default(),
+            choices,
             data_path: project.data_path(source),
-            bytes: bytes.filter(|_| root == source),
-            snapshot: bytes.and(self.taken),
-            has_second_copy: bytes.is_some() && self.has_second_copy,
-            backup: exports.map(|export| export.taken).max(),
+            bytes: if is_root { root_bytes } else { None },
+            snapshot: if is_in_snapshot { self.taken } else { None },
+            has_second_copy: is_in_snapshot && self.has_second_copy,
+            backup,
         }
     }
 }

@@ -12,8 +12,8 @@ const GOSSIP_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Has `member` snapshot its folder of an agent, and waits until this node knows the snapshot.
-/// Returns the reason if that fails.
+/// Asks `member` for a new snapshot of an agent's folder, and waits until this node knows of it.
+/// Returns `None` on success, and otherwise the reason for the failure.
 pub(crate) async fn refresh(
     handle: &NodeHandle,
     name: &Name,
@@ -26,13 +26,16 @@ pub(crate) async fn refresh(
         None => return Ok(Some("its computer does not respond".to_owned())),
     };
 
+    // Callers read the history from gossip, which may arrive later than the response.
     let deadline = Instant::now() + GOSSIP_TIMEOUT;
     while Instant::now() < deadline {
-        let (name, version) = (name.clone(), version.clone());
+        let name = name.clone();
+        let version = version.clone();
         if handle.read(move |node| node.has_heard_of(&name, member, &version)).await? {
             return Ok(None);
         }
         sleep(POLL_INTERVAL).await;
     }
+
     Ok(Some("its computer has not reported the new snapshot".to_owned()))
 }

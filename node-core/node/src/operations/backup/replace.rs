@@ -2,6 +2,9 @@
 //!
 //! Each operation stores the files first, and then changes the cluster by a single command. The
 //! loss of this node therefore leaves no agent stopped, or without its files.
+//!
+//! For an existing agent, that command is an *order* to replace its files. The node that has the
+//! agent's folder carries the order out, and this node waits for the outcome.
 
 use std::{
     collections::BTreeMap,
@@ -54,6 +57,7 @@ pub(crate) async fn put(
     let work = put_folder(node.clone(), name.clone(), local_folder(folder)?);
     let outcome = running.run(node, [name.clone()], work).await?;
     deliver(node, name.clone(), outcome).await?;
+
     Ok(History::tips(node, &name).await?.select(None)?.view)
 }
 
@@ -65,10 +69,12 @@ async fn put_folder(
     let spec = data_spec(&node, &name).await?;
     let _guard = node.parts.content.store().guard();
     check_layout(&spec, &folder).await?;
+
     let mut content = store_folder(&node, &name, folder, exclude_patterns(&spec)).await?.content;
     if matches!(spec.runtime, Runtime::Project(_)) {
         content = inherit_owners(&node, &name, content).await?;
     }
+
     replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
 }
 
@@ -86,26 +92,33 @@ async fn check_layout(spec: &AgentSpec, folder: &Path) -> Result<(), BackupError
     Ok(())
 }
 
-/// Gives a stored folder the owners in the snapshots of an agent, which a download has lost.
+/// Gives the files of a stored folder the owners that they have in the snapshots of an agent. The
+/// folder may come from a download, which loses the owners.
 async fn inherit_owners(
     node: &NodeHandle,
     name: &Name,
     tree: ContentId,
 ) -> Result<ContentId, DataOperationError> {
-    // A missing or damaged snapshot may be the very reason for the new files.
     let content = &node.parts.content;
     let snapshots: Vec<_> = History::collect(node, name).await?.all().collect();
+
     let mut former = Vec::new();
     for snapshot in &snapshots {
-        former.extend(fetch_pages(content, snapshot).await.ok());
+        match fetch_pages(content, snapshot).await {
+            Ok(former_tree) => former.push(former_tree),
+            // A missing or damaged snapshot may be the very reason for the new files.
+            Err(error) => {
+                tracing::debug!(agent = %name, %error, "cannot read the owners in a snapshot");
+            }
+        }
     }
 
     let user = covey_os::folder::own_user();
     Ok(content.run(move |store| store.inherit_owners(tree, &former, user)).await?.content)
 }
 
-/// Puts the files of a snapshot back, or only `path`, and returns that snapshot. Restoring all files
-/// of a conflict decides it.
+/// Puts the files of a snapshot back, or only `path`, and returns that snapshot. Restoring all
+/// files of a conflict decides it.
 pub(crate) async fn restore(
     node: &NodeHandle,
     running: &DataOperations,
@@ -126,7 +139,9 @@ async fn restore_snapshot(
     snapshot: String,
     path: Option<PathBuf>,
 ) -> Result<(SnapshotView, OrderResult), DataOperationError> {
+    // Only an existing agent with a data folder can be restored.
     data_spec(&node, &name).await?;
+
     let history = History::collect(&node, &name).await?;
     let source = history.select(Some(&snapshot))?;
     let content = &node.parts.content;
@@ -147,8 +162,9 @@ async fn restore_snapshot(
     Ok((source.view, outcome))
 }
 
-/// Updates an agent to `spec`, its version `number`, with its `secrets` and the files that it
-/// left. The changes since then become a conflict.
+/// Returns an agent to its earlier version `number`, which has `spec` and `secrets`, and restores
+/// the files from before it was updated from that version. The changes since then become a
+/// conflict.
 pub(crate) async fn roll_back(
     node: &NodeHandle,
     spec: AgentSpec,
@@ -160,33 +176,36 @@ pub(crate) async fn roll_back(
     for name in spec.instances() {
         data_spec(node, &name).await?;
         let source = History::collect(node, &name).await?.left_by(number)?;
+
         let mut replacement =
             whole_tree(node, source.snapshot.files.content, SnapshotCause::Restored)?;
         replacement.sources.extend(&source.view.nodes);
         replacement.fork = Some(source.snapshot.version.position());
+
         ids.push((name.clone(), replacement.id));
         replacements.push((name, replacement));
     }
 
     node.execute(Command::RollBackWithData { spec: Box::new(spec), replacements, secrets }).await?;
+
     for (name, id) in ids {
         let outcome = await_outcome(node, name.clone(), id).await?;
         deliver(node, name, outcome).await?;
     }
+
     Ok(())
 }
 
-/// Returns the replacement of all files by a tree of this node.
+/// Returns an order that replaces all files of an agent by the tree `content` on this node.
 pub(super) fn whole_tree(
     node: &NodeHandle,
     content: ContentId,
     cause: SnapshotCause,
 ) -> Result<Replacement, DataOperationError> {
-    let sources = vec![node.id()];
     Ok(Replacement {
         id: random_id()?,
         content,
-        sources,
+        sources: vec![node.id()],
         paths: Vec::new(),
         cause,
         resolves: None,
@@ -208,9 +227,11 @@ pub(super) async fn replace(
         }
         result => result?,
     }
+
     await_outcome(node, name, id).await
 }
 
+/// Waits until the replacement `id` is no longer pending.
 async fn await_outcome(
     node: &NodeHandle,
     name: Name,
@@ -232,7 +253,8 @@ async fn await_outcome(
     Ok(outcome)
 }
 
-/// Passes an outcome to the client that has waited for it. A failure then needs no problem.
+/// Passes an outcome to the client that has waited for it. The client shows a failure itself, so
+/// the problem that the cluster has opened for it is dismissed.
 pub(super) async fn deliver(node: &NodeHandle, name: Name, outcome: OrderResult) -> OrderResult {
     if matches!(outcome, Err(BackupError::NotReplaced { .. }))
         && let Err(error) = node.execute(Command::DismissDataFailure { name }).await
@@ -252,16 +274,24 @@ pub(crate) async fn start(
 ) -> Result<(), DataOperationError> {
     let folder = local_folder(folder)?;
     prepare_start(node, &spec).await?;
+
     let names: Vec<Name> = spec.instances().collect();
-    let work = |node: NodeHandle| async move {
-        let _guard = node.parts.content.store().guard();
-        check_layout(&spec, &folder).await?;
-        let content =
-            store_folder(&node, &spec.name, folder, exclude_patterns(&spec)).await?.content;
-        let folders = spec.instances().map(|name| (name, content)).collect();
-        start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
-    };
-    running.run(node, names, work(node.clone())).await
+    running.run(node, names, start_from_folder(node.clone(), spec, pin, folder)).await
+}
+
+/// Stores a folder, and starts each replica of a new agent with its files.
+async fn start_from_folder(
+    node: NodeHandle,
+    spec: AgentSpec,
+    pin: Option<NodeId>,
+    folder: PathBuf,
+) -> Result<(), DataOperationError> {
+    let _guard = node.parts.content.store().guard();
+    check_layout(&spec, &folder).await?;
+
+    let content = store_folder(&node, &spec.name, folder, exclude_patterns(&spec)).await?.content;
+    let folders = spec.instances().map(|name| (name, content)).collect();
+    start_agents(&node, vec![NewAgent { spec, pin, folders }]).await
 }
 
 /// Checks that an agent with data can be created, before its files are read.
@@ -276,12 +306,17 @@ pub(super) async fn prepare_start(
     }
 
     let names: Vec<Name> = [name].into_iter().chain(spec.instances()).collect();
-    let taken = node.read(move |node| names.into_iter().find(|name| node.spec(name).is_some()));
-    taken.await?.map_or(Ok(()), |name| Err(DataOperationError::AgentExists { name }))
+    let taken =
+        node.read(move |node| names.into_iter().find(|name| node.spec(name).is_some())).await?;
+    match taken {
+        Some(name) => Err(DataOperationError::AgentExists { name }),
+        None => Ok(()),
+    }
 }
 
 /// Records the files of all agents as snapshots, and then starts each agent. Tries every start, and
-/// returns the first error. The files of an agent that was not started count as those of a removed one.
+/// returns the first error. If an agent is not started, its files remain as the data of a removed
+/// agent.
 pub(super) async fn start_agents(
     node: &NodeHandle,
     agents: Vec<NewAgent>,
@@ -298,7 +333,8 @@ pub(super) async fn start_agents(
 
     let mut result = Ok(());
     for command in commands {
-        result = result.and(node.execute(command).await);
+        let started = node.execute(command).await;
+        result = result.and(started);
     }
     Ok(result?)
 }
@@ -313,7 +349,7 @@ async fn begin_data_set(
     let host = &node.parts.host;
     host.begin_data_set(name, set, content).await.map_err(DataOperationError::Record)?;
 
-    // The host's report and a following command reach the node through different queues, so the
+    // The runner's report and a following command reach the node through different queues, so the
     // command could overtake the report.
     let revision = host.catalog(name).revision;
     loop {
@@ -331,10 +367,14 @@ pub(super) async fn data_spec(
 ) -> Result<AgentSpec, DataOperationError> {
     let agent = name.clone();
     let spec = node.read(move |node| node.spec(&agent).cloned()).await?;
-    let spec = spec
-        .filter(|spec| spec.data.is_some() && spec.instances().any(|instance| instance == *name));
-    let no_folder_error = || BackupError::NoDataFolder { name: name.clone() }.into();
-    spec.map(Arc::unwrap_or_clone).ok_or_else(no_folder_error)
+
+    if let Some(spec) = spec
+        && spec.data.is_some()
+        && spec.instances().any(|instance| instance == *name)
+    {
+        return Ok(Arc::unwrap_or_clone(spec));
+    }
+    Err(BackupError::NoDataFolder { name: name.clone() }.into())
 }
 
 /// Stores a folder of this computer as data of an agent. The caller must hold an eviction guard of

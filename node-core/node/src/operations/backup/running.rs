@@ -1,4 +1,8 @@
 //! Operations on data that outlive their requests.
+//!
+//! A restore or an export must not stop halfway because its client has disconnected, so each runs
+//! in a task of its own. If nobody waits for the result any more, a failure is reported to the
+//! cluster as a problem of the agent.
 
 use std::{collections::BTreeSet, fmt::Display, sync::Arc};
 
@@ -15,6 +19,7 @@ use crate::{NodeHandle, base::requests::AskError};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct DataOperations {
     tasks: Arc<Mutex<JoinSet<()>>>,
+    /// Agents that an operation is working on.
     names: Arc<Mutex<BTreeSet<Name>>>,
 }
 
@@ -32,8 +37,8 @@ impl Drop for ClaimedNames {
 }
 
 impl DataOperations {
-    /// Runs `work` on the data of the agents `names` to its end, also if this future is dropped.
-    /// A failure is then a problem of each agent.
+    /// Runs `work` on the data of the agents `names` to its end, even if this future is dropped.
+    /// In that case, a failure becomes a problem of each agent.
     pub(crate) async fn run<T, E>(
         &self,
         node: &NodeHandle,
@@ -45,15 +50,11 @@ impl DataOperations {
         E: From<BackupError> + From<AskError> + Display + Send + 'static,
     {
         let node = node.clone();
-        let report = move |names: BTreeSet<Name>, reason: String| async move {
-            for name in names {
-                let command = Command::ReportDataFailure { name, reason: reason.clone() };
-                if let Err(error) = node.execute(command).await {
-                    tracing::warn!(%reason, %error, "failure of a data command is not reported");
-                }
-            }
-        };
-        self.run_or_report(names.into_iter().collect(), Box::pin(work), report).await
+        let names = names.into_iter().collect();
+        self.run_or_report(names, Box::pin(work), move |names, reason| {
+            report_failure(node, names, reason)
+        })
+        .await
     }
 
     /// Runs `work` to its end, and passes an error to `report` if this future is gone by then.
@@ -70,30 +71,50 @@ impl DataOperations {
     {
         let claim = self.claim(names)?;
         let (reply, result) = oneshot::channel();
+
         self.spawn(async move {
             let outcome = work.await;
             let agents = claim.own_names.clone();
+            // The names are released first, so that the caller can start its next operation at
+            // once.
             drop(claim);
-            if let Err(Err(error)) = reply.send(outcome) {
+
+            if let Err(undelivered) = reply.send(outcome)
+                && let Err(error) = undelivered
+            {
                 report(agents, error.to_string()).await;
             }
         });
+
         result.await.unwrap_or_else(|_| Err(AskError::Stopped.into()))
     }
 
+    /// Claims all of `own_names`, or none if another operation has one of them.
     fn claim(&self, own_names: BTreeSet<Name>) -> Result<ClaimedNames, BackupError> {
         let mut all_names = self.names.lock();
         if let Some(name) = all_names.intersection(&own_names).next() {
             return Err(BackupError::InProgress { name: name.clone() });
         }
+
         all_names.extend(own_names.iter().cloned());
         Ok(ClaimedNames { all_names: Arc::clone(&self.names), own_names })
     }
 
     fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         let mut tasks = self.tasks.lock();
+        // A `JoinSet` keeps finished tasks until they are joined.
         while tasks.try_join_next().is_some() {}
         tasks.spawn(task);
+    }
+}
+
+/// Opens a problem for each agent of an operation that has failed.
+async fn report_failure(node: NodeHandle, names: BTreeSet<Name>, reason: String) {
+    for name in names {
+        let command = Command::ReportDataFailure { name, reason: reason.clone() };
+        if let Err(error) = node.execute(command).await {
+            tracing::warn!(%reason, %error, "failure of a data command is not reported");
+        }
     }
 }
 

@@ -1,4 +1,7 @@
 //! Selection of a snapshot by its id, a time or an age.
+//!
+//! Commands accept `newest`, `yesterday`, the first digits of an id, an age such as `3d`, or a date
+//! with an optional time. A time or an age selects the newest snapshot that existed by then.
 
 use std::time::Duration;
 
@@ -35,16 +38,29 @@ impl SnapshotSelector {
     }
 
     fn parse(text: &str, now: Wall, zone: Tz) -> Option<Self> {
-        let ago = |age: Duration| Self::At(Wall(now.0.saturating_sub(age.saturating_millis())));
-        let is_id = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        let is_age = !is_id || text.len() < MIN_ID_ONLY_LEN && text.ends_with('d');
-        match (text, settings::parse_span(text).filter(|_| is_age)) {
-            ("newest", _) => Some(Self::Newest),
-            ("yesterday", _) => Some(ago(Duration::from_hours(24))),
-            (_, Some(age)) => Some(ago(age)),
-            _ if is_id => Some(Self::Id(text.to_ascii_lowercase())),
-            _ => parse_time(text, zone).map(Self::At),
+        match text {
+            "newest" => return Some(Self::Newest),
+            "yesterday" => return Some(Self::ago(Duration::from_hours(24), now)),
+            _ => {}
         }
+
+        // A text such as `3d` is both hexadecimal and an age. If it is short, it counts as an age.
+        let is_hex = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let may_be_days = text.len() < MIN_ID_ONLY_LEN && text.ends_with('d');
+        if (!is_hex || may_be_days)
+            && let Some(age) = settings::parse_span(text)
+        {
+            return Some(Self::ago(age, now));
+        }
+        if is_hex {
+            return Some(Self::Id(text.to_ascii_lowercase()));
+        }
+
+        parse_time(text, zone).map(Self::At)
+    }
+
+    fn ago(age: Duration, now: Wall) -> Self {
+        Self::At(Wall(now.0.saturating_sub(age.saturating_millis())))
     }
 
     /// Returns the selected snapshot. A conflict can be selected only by its id. `newest` and times
@@ -55,10 +71,12 @@ impl SnapshotSelector {
     ) -> Result<&'a SnapshotView, BackupError> {
         let name = history.name.clone();
         let snapshots = &history.snapshots;
-        let mut main_line = snapshots.iter().filter(|snapshot| {
-            matches!(snapshot.standing, SnapshotStanding::Newest | SnapshotStanding::Earlier)
-                || snapshot.standing == SnapshotStanding::Removed && !history.has_agent
+        let mut main_line = snapshots.iter().filter(|snapshot| match snapshot.standing {
+            SnapshotStanding::Newest | SnapshotStanding::Earlier => true,
+            SnapshotStanding::Removed => !history.has_agent,
+            _ => false,
         });
+
         let selection = match self {
             Self::Newest => {
                 main_line.find(|snapshot| snapshot.standing != SnapshotStanding::Earlier)
@@ -74,6 +92,7 @@ impl SnapshotSelector {
                 first
             }
         };
+
         selection.ok_or(BackupError::NoSnapshot { name })
     }
 }
@@ -81,16 +100,30 @@ impl SnapshotSelector {
 /// Parses a date or a time. Returns the end of the stated second or day, so that a time copied from
 /// the list of snapshots selects that snapshot.
 fn parse_time(text: &str, zone: Tz) -> Option<Wall> {
-    let (local, zone) = text.strip_suffix('Z').map_or((text, zone), |utc| (utc, Tz::UTC));
-    let local = local.replacen(' ', "T", 1);
-    let formats = ["%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M"];
-    let time = formats.iter().find_map(|format| NaiveDateTime::parse_from_str(&local, format).ok());
-    let day = || NaiveDate::parse_from_str(&local, "%Y-%m-%d").ok()?.and_hms_opt(23, 59, 59);
-    let seconds = match time.or_else(day) {
+    let (local, zone) = match text.strip_suffix('Z') {
+        Some(utc) => (utc, Tz::UTC),
+        None => (text, zone),
+    };
+
+    let seconds = match parse_without_zone(local) {
         Some(time) => zone.from_local_datetime(&time).earliest()?.timestamp(),
         None => DateTime::parse_from_rfc3339(text).ok()?.timestamp(),
     };
-    Some(Wall(u64::try_from(seconds).ok()?.checked_mul(1_000)?.checked_add(999)?))
+
+    let start_ms = u64::try_from(seconds).ok()?.checked_mul(1_000)?;
+    start_ms.checked_add(999).map(Wall)
+}
+
+/// Parses a date with an optional time. A date alone stands for the last second of that day.
+fn parse_without_zone(text: &str) -> Option<NaiveDateTime> {
+    let text = text.replacen(' ', "T", 1);
+    for format in ["%Y-%m-%dT%H:%M:%S", "%Y-%m-%dT%H:%M"] {
+        if let Ok(time) = NaiveDateTime::parse_from_str(&text, format) {
+            return Some(time);
+        }
+    }
+
+    NaiveDate::parse_from_str(&text, "%Y-%m-%d").ok()?.and_hms_opt(23, 59, 59)
 }
 
 #[cfg(test)]

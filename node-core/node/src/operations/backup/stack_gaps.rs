@@ -1,4 +1,8 @@
 //! Parts of a stack that an export leaves out, and their consequences for an import.
+//!
+//! An export has neither the compose text and the passwords of a stack, nor the mounts that are not
+//! in snapshots. A person who relies on the export as a backup has to know that, so both the export
+//! and the import end with the notes from this module.
 
 use std::path::Path;
 
@@ -14,6 +18,7 @@ use crate::NodeHandle;
 /// Returns the sentences for a person who has exported `spec`; none unless it is a stack.
 pub(super) fn export_notes(spec: &AgentSpec) -> Vec<String> {
     let Some(project) = spec.compose_project() else { return Vec::new() };
+
     let name = &spec.name;
     let mut notes = vec![format!(
         "The export doesn't include the compose text and the passwords that Covey stores for \
@@ -26,10 +31,12 @@ pub(super) fn export_notes(spec: &AgentSpec) -> Vec<String> {
         let files = files.join(", ");
         notes.push(format!("The export isn't encrypted, and has these secret files: {files}."));
     }
+
     notes
 }
 
-/// Returns the sentences for a person who has imported `spec` into a cluster with `text_parts`.
+/// Returns the sentences for a person who has imported `spec`. `text_parts` are the secrets in
+/// which this cluster stores compose texts.
 pub(super) fn import_notes(spec: &AgentSpec, text_parts: &[SecretName]) -> Vec<String> {
     let name = &spec.name;
     let mut notes = Vec::new();
@@ -49,10 +56,12 @@ pub(super) fn import_notes(spec: &AgentSpec, text_parts: &[SecretName]) -> Vec<S
             None => "paste the text again under Add, with the same name".to_owned(),
         };
         notes.push(format!("To get the compose text and the passwords of {name} back, {step}."));
+
         if spec.home_of_data().is_some() {
             notes.push(format!("Then `covey stack home {name}` moves the data into its folders."));
         }
     }
+
     notes
 }
 
@@ -63,6 +72,8 @@ pub(super) async fn check_folders(
     spec: &AgentSpec,
 ) -> Result<(), DataOperationError> {
     let Some(project) = spec.compose_project() else { return Ok(()) };
+
+    // If its home is another member, the stack starts there, where its folders are.
     let views = node.view_now().await?;
     if views.nodes.iter().any(|member| !member.this && Some(member.id) == project.home) {
         return Ok(());
@@ -84,6 +95,7 @@ pub(super) async fn check_folders(
             return Err(unusable_folder(path, reason).into());
         }
     }
+
     Ok(())
 }
 

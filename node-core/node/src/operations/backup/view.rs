@@ -1,4 +1,7 @@
 //! Snapshots and their files, as people see them.
+//!
+//! These types are the responses of the commands about data, which the panel and the command line
+//! display. Long lists are cut off, and come with their `total` length.
 
 use covey_types::{Name, NodeId, Wall, agent::UnprotectedPlace, secret::SecretName};
 use serde::{Deserialize, Serialize};
@@ -178,7 +181,8 @@ pub struct WrittenSnapshot {
     pub folder: String,
     /// Files that are damaged, or on no reachable node.
     pub left_out: LeftOutPaths,
-    /// Places of the agent that the snapshot does not include; empty for a single path.
+    /// Folders and volumes of the agent that the snapshot does not include; empty if only a single
+    /// path was requested.
     pub unprotected: Vec<UnprotectedPlace>,
     /// Sentences on the compose text and the secret files of an exported stack.
     pub notes: Vec<String>,
@@ -201,7 +205,7 @@ pub struct ImportedData {
     pub taken: Wall,
     /// Secrets that the agent needs and that this cluster lacks. Exports never contain secrets.
     pub missing_secrets: Vec<SecretName>,
-    /// Places of the agent whose files the export does not have.
+    /// Folders and volumes of the agent whose files the export does not have.
     pub unprotected: Vec<UnprotectedPlace>,
     /// Sentences on the folders and the compose text of a stack.
     pub notes: Vec<String>,

@@ -1,4 +1,8 @@
 //! Hand-over of the agents of a running node, before it stops, leaves the cluster or is removed.
+//!
+//! A node *hands over* its own agents, while a *drain* orders any member to give up its agents. The
+//! node's state machine moves the agents in both cases. The functions here give the order, wait for
+//! the result, and check that no data is left behind.
 
 use std::time::Duration;
 
@@ -24,18 +28,21 @@ const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Passes the agents of other users and the snapshots on, before this node leaves its cluster. With
-/// `force`, what cannot be passed on is no error.
+/// `force`, the node may leave even if some of them cannot be passed on.
 pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<(), RetireError> {
     precondition::check(handle, Operation::Leave, force).await?;
 
     // The history goes first: it may take long, and agents can return here after a hand-over.
     handle.parts.host.snapshot_changed_folders().await;
-    let history = last_copies::pass_on_history(handle).await;
-    if !force {
-        history?;
+    if let Err(error) = last_copies::pass_on_history(handle).await {
+        if !force {
+            return Err(error);
+        }
+        tracing::warn!(%error, "leaving by force although some snapshots were not passed on");
     }
 
     precondition::check_hand_over(hand_over_foreign_agents(handle).await, force)?;
+
     // An agent that has stopped for the hand-over leaves a last snapshot behind.
     precondition::check(handle, Operation::Leave, force)
         .await
@@ -43,65 +50,83 @@ pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<()
     stash_foreign_files(handle).await
 }
 
-/// Turns the excluded files of agents that stay behind into leftovers, so that a person finds them.
+/// Sets aside the files that snapshots exclude, for the agents that stay in the cluster. They
+/// become *leftovers*, which a person can list and download.
 async fn stash_foreign_files(handle: &NodeHandle) -> Result<(), RetireError> {
-    let (me, host) = (handle.id(), handle.parts.host.clone());
-    let foreign_agents = move |node: &Node| {
-        let mut names = node.data_names();
-        names.retain(|name| node.agent_owner(name) != Some(me));
-        names
-    };
-    let agents = handle.read(foreign_agents).await?;
+    let me = handle.id();
+    let agents = handle
+        .read(move |node| {
+            let mut names = node.data_names();
+            names.retain(|name| node.agent_owner(name) != Some(me));
+            names
+        })
+        .await?;
 
-    let stash = move || {
+    let host = handle.parts.host.clone();
+    let stashing = spawn_blocking(move || {
         for agent in agents {
             if let Err(error) = host.stash_excluded(&agent) {
                 tracing::warn!(%agent, %error, "excluded files stay in their data folder");
             }
         }
-    };
-    drop(spawn_blocking(stash).await);
+    });
+    if let Err(error) = stashing.await {
+        tracing::warn!(%error, "task that sets excluded files aside has failed");
+    }
+
     Ok(())
 }
 
 /// Hands over the agents on this node that belong to other users. The agents of this node's user
 /// move with the node to its new cluster.
 async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), RetireError> {
-    let actor = handle.id();
+    let me = handle.id();
     let start = Instant::now();
     hand_over(handle, HandOverReason::Departure, HAND_OVER_TIMEOUT).await?;
-    let remaining_foreign_agents = move |node: &Node| {
-        let mut agents = movable_agents(node, actor);
-        agents.retain(|name| node.agent_owner(name) != Some(actor));
-        agents
-    };
-    let agents = handle.read(remaining_foreign_agents).await?;
+
+    let agents = handle
+        .read(move |node| {
+            let mut agents = movable_agents(node, me);
+            agents.retain(|name| node.agent_owner(name) != Some(me));
+            agents
+        })
+        .await?;
     if !agents.is_empty() && start.elapsed() >= HAND_OVER_TIMEOUT {
         return Err(RetireError::HandOverIncomplete { agents });
     }
+
     Ok(())
 }
 
-/// Hands over the agents with data, and waits until their last snapshots are on other members. After
-/// an error, the agents may run here again; otherwise the caller must stop the node.
+/// Hands over the agents with data, and waits until their last snapshots are on other members.
+/// After an error, the agents may run here again; otherwise the caller must stop the node.
 pub(crate) async fn hand_over_before_stop(handle: &NodeHandle) -> Result<(), RetireError> {
     let limit = HAND_OVER_TIMEOUT + handle.read(Node::longest_stop_grace).await?;
+
     // A full disk can fail either command after it has taken effect, so only the check decides.
-    drop(hand_over(handle, HandOverReason::Shutdown, limit).await);
+    if let Err(error) = hand_over(handle, HandOverReason::Shutdown, limit).await {
+        tracing::debug!(%error, "hand-over before the stop has reported an error");
+    }
 
     let result = precondition::check(handle, Operation::Stop, false).await;
-    if result.is_err() {
-        drop(handle.execute(Command::EndHandOver).await);
+    if result.is_err()
+        && let Err(error) = handle.execute(Command::EndHandOver).await
+    {
+        tracing::debug!(%error, "end of the hand-over has reported an error");
     }
+
     result.map_err(RetireError::after_hand_over)
 }
 
+/// Orders this node to hand over its agents within `limit`, and waits for the end of the hand-over.
 async fn hand_over(
     handle: &NodeHandle,
     before: HandOverReason,
     limit: Duration,
 ) -> Result<(), RetireError> {
-    let (actor, command) = (handle.id(), Command::HandOver { before, limit });
+    let actor = handle.id();
+    let command = Command::HandOver { before, limit };
+
     let queue = handle.messages.request_queue();
     let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
     outcome.map_err(AskError::from)?;
@@ -128,6 +153,7 @@ pub(crate) async fn drain(handle: &NodeHandle, member: NodeId) -> Result<(), Ret
     if agents.is_empty() || member == handle.id() {
         return Ok(());
     }
+
     move_agents(handle, member, agents).await
 }
 
@@ -139,34 +165,41 @@ pub(crate) async fn move_agents(
 ) -> Result<(), RetireError> {
     let deadline = handle.settings().values().drain_deadline;
     handle.execute(Command::Drain { node: member, deadline }).await?;
+
     let timeout_at = Instant::now() + HAND_OVER_TIMEOUT;
     while Instant::now() < timeout_at {
-        let retain_pending = move |node: &Node| {
-            agents.retain(|name| !has_left(node, name, member));
-            agents
-        };
-        agents = handle.read(retain_pending).await?;
+        agents = handle
+            .read(move |node| {
+                agents.retain(|name| !has_left(node, name, member));
+                agents
+            })
+            .await?;
         if agents.is_empty() {
             return Ok(());
         }
+
         sleep(POLL_INTERVAL).await;
     }
+
     Err(RetireError::HandOverIncomplete { agents })
 }
 
 /// Returns the running agents of a present member that another node can run.
 fn movable_agents(node: &Node, member: NodeId) -> Vec<Name> {
-    let agents = node.agents().into_iter().filter(|agent| {
-        agent.node == Some(member) && agent.phase == Some(AgentPhase::Running) && agent.should_run
-    });
-    agents.map(|agent| agent.id).filter(|name| node.has_other_node(name, member)).collect()
+    node.agents()
+        .into_iter()
+        .filter(|agent| agent.node == Some(member))
+        .filter(|agent| agent.should_run && agent.phase == Some(AgentPhase::Running))
+        .map(|agent| agent.id)
+        .filter(|name| node.has_other_node(name, member))
+        .collect()
 }
 
 /// Returns `true` if the agent `name` is off `member`, and is no longer starting elsewhere.
 fn has_left(node: &Node, name: &Name, member: NodeId) -> bool {
-    node.agent(name).is_none_or(|agent| {
-        let is_under_way =
-            matches!(agent.phase, None | Some(AgentPhase::Starting | AgentPhase::Arriving));
-        agent.node != Some(member) && !(agent.should_run && is_under_way)
-    })
+    let Some(agent) = node.agent(name) else { return true };
+
+    let is_starting = agent.should_run
+        && matches!(agent.phase, None | Some(AgentPhase::Starting | AgentPhase::Arriving));
+    agent.node != Some(member) && !is_starting
 }

@@ -8,7 +8,7 @@ use crate::base::requests::AskError;
 /// Reason why a retirement or one of its steps failed. Agents may have moved, but no data is lost.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RetireError {
-    /// The node is no member: choose another.
+    /// The node is not a member: choose another.
     #[error("there is no computer {node}")]
     UnknownNode { node: NodeId },
     /// Data would be lost or stranded: resolve each risk.
@@ -30,7 +30,7 @@ pub(crate) enum RetireError {
 }
 
 impl RetireError {
-    /// Adds to a refusal that it came after a hand-over.
+    /// Tells the person, as part of a refusal, that agents may have been handed over already.
     pub(crate) fn after_hand_over(mut self) -> Self {
         if let Self::DataAtRisk { risks } = &mut self {
             risks.push("Agents of this computer may already have moved or restarted".to_owned());

@@ -1,4 +1,8 @@
 //! Snapshots that a single member stores, and their copy to the other members.
+//!
+//! Before a member retires or leaves, each snapshot that only it stores is copied to a *keeper*: a
+//! live member that may store the agent's data. Results of jobs are saved too. Files that snapshots
+//! exclude cannot be copied; they are set aside in a *stash*, and a person has to decide on them.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -7,7 +11,7 @@ use covey_types::{ContentId, Name, NodeId, agent::DataSnapshot, certificate::Rol
 
 use super::{RetireError, RetirementObstacle, RetirementObstacleKind};
 use crate::{
-    NodeHandle,
+    NodeHandle, Views,
     base::tunnel::TunnelRequest as _,
     operations::backup::{history::History, refresh::refresh},
     work::{
@@ -51,23 +55,38 @@ pub(crate) async fn sole_snapshots(
         if snapshots.is_empty() {
             continue;
         }
-        let newest = history.view.snapshots.first();
-        let others = views.nodes.iter().filter(|node| node.id != member);
-        let mut others: Vec<_> = others.filter(|node| node.state == NodeState::Alive).collect();
-        others.sort_by_key(|node| {
-            let has_newest = newest.is_some_and(|newest| newest.nodes.contains(&node.id));
-            (!has_newest, node.scheduling.is_some())
-        });
-        let mut keepers: Vec<NodeId> = others.into_iter().map(|node| node.id).collect();
+
+        let mut candidates = ranked_keepers(&views, &history, member);
         let name = agent.clone();
-        let retain_allowed = move |node: &Node| {
-            keepers.retain(|keeper| node.may_keep_data(&name, *keeper));
-            keepers
-        };
-        let keepers = handle.read(retain_allowed).await?;
+        let keepers = handle
+            .read(move |node| {
+                candidates.retain(|keeper| node.may_keep_data(&name, *keeper));
+                candidates
+            })
+            .await?;
+
         found.push(SoleSnapshots { agent, snapshots, keepers });
     }
+
     Ok(found)
+}
+
+/// Returns the live members other than `member`, best keeper first. Members with the newest
+/// snapshot come first; among equals, a member that is cordoned or drained comes last.
+fn ranked_keepers(views: &Views, history: &History, member: NodeId) -> Vec<NodeId> {
+    let mut others: Vec<_> = views
+        .nodes
+        .iter()
+        .filter(|node| node.id != member && node.state == NodeState::Alive)
+        .collect();
+
+    let newest = history.view.snapshots.first();
+    others.sort_by_key(|node| {
+        let has_newest = newest.is_some_and(|newest| newest.nodes.contains(&node.id));
+        (!has_newest, node.scheduling.is_some())
+    });
+
+    others.into_iter().map(|node| node.id).collect()
 }
 
 /// Returns an obstacle for each stash of excluded files on `member`; `None` without a response.
@@ -76,15 +95,23 @@ pub(super) async fn stashes(
     member: NodeId,
 ) -> Option<Vec<RetirementObstacle>> {
     let leftovers = handle.parts.rpc.query(member, &LeftoversQuery::default()).await?;
-    let obstacle = |LeftoverView { id, agent, expires, .. }| {
-        let agent = agent.filter(|_| expires.is_none())?;
+
+    let mut obstacles = Vec::new();
+    for LeftoverView { id, agent, expires, .. } in leftovers {
+        // A stash is a leftover that belongs to an agent and never expires.
+        let Some(agent) = agent else { continue };
+        if expires.is_some() {
+            continue;
+        }
+
         let text = format!(
             "No other computer has the excluded files of {agent}. Download the leftover files {id} \
              if you need them, then delete them, on the agent's page or with `covey data leftovers`"
         );
-        Some(RetirementObstacle::new(RetirementObstacleKind::Data, Some(&agent), text))
-    };
-    Some(leftovers.into_iter().filter_map(obstacle).collect())
+        obstacles.push(RetirementObstacle::about(RetirementObstacleKind::Data, &agent, text));
+    }
+
+    Some(obstacles)
 }
 
 /// Puts each file in the data folders of `member` into a snapshot or a stash. Returns a sentence
@@ -95,9 +122,13 @@ async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String
         if let Some(reason) = refresh(handle, &agent, member).await? {
             risks.push(format!("The latest changes of {agent} may not be saved: {reason}"));
         }
-        let response = handle.parts.rpc.query(member, &StashQuery(agent.clone())).await;
-        if let Err(reason) = response.ok_or(RetireError::Silent { member })? {
-            risks.push(format!("The excluded files of {agent} cannot be set aside: {reason}"));
+
+        match handle.parts.rpc.query(member, &StashQuery(agent.clone())).await {
+            Some(Ok(())) => {}
+            Some(Err(reason)) => {
+                risks.push(format!("The excluded files of {agent} cannot be set aside: {reason}"));
+            }
+            None => return Err(RetireError::Silent { member }),
         }
     }
 
@@ -111,11 +142,13 @@ async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String
 pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
     let mut risks = unsaved_files(handle, member).await?;
     risks.extend(copy_job_results(handle, member).await);
+
     for sole in sole_snapshots(handle, member).await? {
         if !copy_all(handle, &sole, member).await? {
             risks.push(format!("No other computer could store all snapshots of {}", sole.agent));
         }
     }
+
     if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
 }
 
@@ -128,10 +161,12 @@ async fn copy_job_results(handle: &NodeHandle, member: NodeId) -> Option<String>
         }
         content.provide(id);
     }
+
     None
 }
 
-/// Returns the files of jobs that `member` has, and that their submitters lack or take along.
+/// Returns the result files of jobs that would be lost with `member`: it has them, and the
+/// submitter of the job either lacks them or is `member` itself.
 ///
 /// If this node is that member, its own jobs don't count: their files went to its own folders.
 pub(super) async fn undelivered_results(handle: &NodeHandle, member: NodeId) -> Vec<ContentId> {
@@ -140,8 +175,11 @@ pub(super) async fn undelivered_results(handle: &NodeHandle, member: NodeId) -> 
 
     let mut by_submitter = BTreeMap::<NodeId, Vec<ContentId>>::new();
     for job in handle.task_client().jobs(None, usize::MAX).unwrap_or_default() {
-        let result = job.result.filter(|result| result.node == member);
-        by_submitter.entry(job.by).or_default().extend(result.and_then(|result| result.fetched));
+        if let Some(result) = job.result
+            && result.node == member
+        {
+            by_submitter.entry(job.by).or_default().extend(result.fetched);
+        }
     }
     if member == handle.id() {
         by_submitter.remove(&member);
@@ -159,6 +197,7 @@ pub(super) async fn undelivered_results(handle: &NodeHandle, member: NodeId) -> 
             undelivered.extend(stored);
         }
     }
+
     undelivered
 }
 
@@ -176,7 +215,10 @@ pub(super) async fn pass_on_history(handle: &NodeHandle) -> Result<(), RetireErr
         let agent = sole.agent.clone();
         let owner = handle.read(move |node| node.agent_owner(&agent)).await?;
         let is_copied = copy_all(handle, &sole, me).await?;
-        if !is_copied && owner.is_some_and(|owner| owner != me) {
+
+        // The agents of this node's own user leave with it, so they lose nothing.
+        let stays_behind = owner.is_some_and(|owner| owner != me);
+        if stays_behind && !is_copied {
             let remedy = if role < Some(SnapshotCopy::ROLE) {
                 "have an admin retire this computer instead"
             } else {
@@ -186,10 +228,12 @@ pub(super) async fn pass_on_history(handle: &NodeHandle) -> Result<(), RetireErr
             risks.push(format!("Some snapshots of {agent} may be only on this computer: {remedy}"));
         }
     }
+
     if risks.is_empty() { Ok(()) } else { Err(RetireError::DataAtRisk { risks }) }
 }
 
-/// Copies snapshots from `member` to their keepers. Returns `false` if one stays on `member` alone.
+/// Copies each snapshot from `member` to the first keeper that takes it. Returns `false` if a
+/// snapshot stays on `member` alone.
 async fn copy_all(
     handle: &NodeHandle,
     sole: &SoleSnapshots,
@@ -198,19 +242,24 @@ async fn copy_all(
     let parts = &handle.parts;
     'snapshots: for snapshot in &sole.snapshots {
         for keeper in &sole.keepers {
-            let (agent, snapshot) = (sole.agent.clone(), snapshot.clone());
-            let copy = SnapshotCopy { agent, snapshot, source: member };
+            let copy = SnapshotCopy {
+                agent: sole.agent.clone(),
+                snapshot: snapshot.clone(),
+                source: member,
+            };
             if copy_to(&parts.net, &parts.host, *keeper, copy).await {
                 continue 'snapshots;
             }
         }
 
-        // A running agent adds snapshots meanwhile, which can thin this one out.
+        // No keeper took the snapshot. That is harmless if the running agent has added snapshots
+        // meanwhile, and this snapshot has been thinned out of the history.
         let history = history_with(handle, &sole.agent, member).await?;
         if retained_only_on(&history, member).contains(snapshot) {
             return Ok(false);
         }
     }
+
     Ok(true)
 }
 
@@ -231,11 +280,20 @@ async fn history_with(
 /// whole history would thin out, since their copies would be deleted at once.
 fn retained_only_on(history: &History, member: NodeId) -> Vec<DataSnapshot> {
     let whole = history.as_catalog();
-    let sole = history.all().filter(|selected| selected.view.nodes == [member]);
-    let mut snapshots: Vec<DataSnapshot> = sole.map(|selected| selected.snapshot).collect();
-    snapshots.retain(|snapshot| {
-        whole.snapshot(&snapshot.version).map(DataSnapshot::id) == Some(snapshot.id())
-    });
+    let mut snapshots = Vec::new();
+    for selected in history.all() {
+        if selected.view.nodes != [member] {
+            continue;
+        }
+
+        let snapshot = selected.snapshot;
+        let is_retained =
+            whole.snapshot(&snapshot.version).is_some_and(|kept| kept.id() == snapshot.id());
+        if is_retained {
+            snapshots.push(snapshot);
+        }
+    }
+
     snapshots.sort_by_key(|snapshot| Reverse(snapshot.taken));
     snapshots
 }

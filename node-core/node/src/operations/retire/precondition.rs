@@ -1,4 +1,8 @@
 //! Refusal of commands that would lose or strand data.
+//!
+//! Commands that stop a node, or move or remove an agent, first ask the node which data is at
+//! stake. Many risks end by themselves once a snapshot has been copied, so the check waits a little
+//! before it refuses.
 
 use std::time::Duration;
 
@@ -35,10 +39,13 @@ pub(crate) async fn check(
         if at_stake.is_empty() {
             return Ok(());
         }
-        if at_stake.iter().any(|data| data.is_lasting) || Instant::now() >= deadline {
+
+        let is_lasting = at_stake.iter().any(|data| data.is_lasting);
+        if is_lasting || Instant::now() >= deadline {
             let risks = at_stake.into_iter().map(|data| data.text).collect();
             return Err(RetireError::DataAtRisk { risks });
         }
+
         sleep(POLL_INTERVAL).await;
     }
 }
@@ -57,9 +64,12 @@ async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
         }
 
         sleep(POLL_INTERVAL).await;
+
+        // The list only shrinks, or an agent that keeps writing would prolong the wait forever.
         let remaining_agents = handle.read(Node::awaited_copies).await?;
         agents.retain(|agent| remaining_agents.contains(agent));
     }
+
     Ok(())
 }
 

@@ -1,5 +1,8 @@
 //! HTTP endpoints that serve only agents and models: for the containers of this node, for the
-//! devices on a home network, and at published numbers.
+//! devices on a home network, and at the port numbers that agents publish.
+//!
+//! The *audience* of an endpoint is the kind of client that it admits. The audience decides which
+//! connections are accepted, how a host name selects an agent, and which limits apply.
 
 use std::{
     future::pending,
@@ -69,8 +72,12 @@ impl Gateway {
         let state = Arc::new((self.clone(), audience));
         let handler = move |request, client: Arc<Downstream>| {
             let state = Arc::clone(&state);
-            async move { state.0.serve_host(&state.1, request, &client).await }
+            async move {
+                let (gateway, audience) = &*state;
+                gateway.serve_host(audience, request, &client).await
+            }
         };
+
         serve(listener, &self.tasks, rules, pending(), handler).await;
     }
 
@@ -88,15 +95,21 @@ impl Gateway {
             let state = Arc::clone(&state);
             async move {
                 let (gateway, agent) = &*state;
-                let is_named = host_of(request.headers()).is_some_and(|host| {
+                let has_valid_host = host_of(request.headers()).is_some_and(|host| {
                     is_own_host(host) || gateway.owner_of(host).as_ref() == Some(agent)
                 });
-                if is_named { gateway.serve(agent, request, &client).await } else { no_agent() }
+                if !has_valid_host {
+                    return no_agent();
+                }
+
+                gateway.serve(agent, request, &client).await
             }
         };
+
         serve(listener, &self.tasks, self.endpoint_rules(limits), pending(), handler).await;
     }
 
+    /// Passes a request to the agent that its `Host` header names, or else to the models.
     pub(super) async fn serve_host(
         &self,
         audience: &Audience,
@@ -109,22 +122,32 @@ impl Gateway {
             (Audience::Containers(_), None) => self.owner_of(host),
             (Audience::Lan(table), _) => lan_agent(host, &table.addresses.borrow()),
         };
-        let source = audience.source();
-        if let (Audience::Lan(table), Some(agent), Some(peer)) = (audience, &agent, client.peer)
+
+        if let Audience::Lan(table) = audience
+            && let Some(agent) = &agent
+            && let Some(peer) = client.peer
             && table.would_disguise(peer.ip(), agent)
         {
             return (StatusCode::FORBIDDEN, PUBLIC_CLIENT_TEXT).into_response();
         }
-        match agent.filter(|_| source != ClientSource::Lan || !has_model_key(&request)) {
-            Some(agent) => self.serve(&agent, request, client).await,
-            None if is_model_request(&request) => {
-                Box::pin(self.serve_model_client(request, client, source)).await
-            }
-            None => no_agent(),
+
+        // A device's key for the models must not reach an agent, whatever host the request names.
+        let source = audience.source();
+        let is_for_models_only = source == ClientSource::Lan && has_model_key(&request);
+        if let Some(agent) = agent
+            && !is_for_models_only
+        {
+            return self.serve(&agent, request, client).await;
         }
+
+        if is_model_request(&request) {
+            return Box::pin(self.serve_model_client(request, client, source)).await;
+        }
+        no_agent()
     }
 }
 
+/// Returns the `Host` header as text.
 pub(super) fn host_of(headers: &HeaderMap) -> Option<&str> {
     headers.get(HOST)?.to_str().ok()
 }

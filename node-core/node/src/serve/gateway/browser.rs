@@ -1,5 +1,9 @@
-//! Requests of browsers at the TCP ports of agents. Any page can make a browser send HTTP to any
-//! port of loopback, and many protocols skip the lines that they do not understand.
+//! Detects the requests of browsers at the TCP ports of agents.
+//!
+//! Any web page can make a browser send HTTP to any port of loopback, and many protocols skip the
+//! lines that they do not understand. A page could thus send commands to a database, for example.
+//! The TCP listeners therefore classify the first bytes of a client, its *opening*, before they
+//! pass anything on to the agent.
 
 use std::io;
 
@@ -25,7 +29,9 @@ pub(super) enum Opening {
 }
 
 /// Reads the first bytes of a client, and returns the bytes for the agent with their meaning.
-/// Meanwhile the client gets all that the agent sends, because in some protocols the server begins.
+///
+/// Meanwhile the client gets all that the agent sends, because in some protocols the server speaks
+/// first.
 pub(super) async fn read_opening(
     client: &mut (impl AsyncRead + AsyncWrite + Unpin),
     agent: &mut (impl AsyncRead + Unpin),
@@ -34,16 +40,18 @@ pub(super) async fn read_opening(
     let mut head = Vec::with_capacity(READ_LEN);
     let mut greeting = Vec::with_capacity(READ_LEN);
     let mut is_agent_open = true;
+
     loop {
         tokio::select! {
             length = client.read_buf(&mut head) => {
-                // A page can abort its request, so an incomplete head is never passed on.
                 let has_ended = length? == 0;
-                let opening = classify(&head, is_own_host)
-                    .or_else(|| has_ended.then_some(Opening::Refused));
-                if let Some(opening) = opening {
-                    return Ok((without_keep_alive(head), opening));
-                }
+                let opening = match classify(&head, is_own_host) {
+                    Some(opening) => opening,
+                    // A page can abort its request, so an incomplete head is never passed on.
+                    None if has_ended => Opening::Refused,
+                    None => continue,
+                };
+                return Ok((without_keep_alive(head), opening));
             }
             length = agent.read_buf(&mut greeting), if is_agent_open => {
                 is_agent_open = length? > 0;
@@ -65,53 +73,85 @@ pub(super) async fn read_opening(
 fn without_keep_alive(mut bytes: Vec<u8>) -> Vec<u8> {
     const KEEP_ALIVE: &[u8] = b"\r\nConnection: keep-alive\r\n";
     const CLOSE: &[u8] = b"\r\nConnection: close\r\n";
-    let find =
-        |text: &[u8]| bytes.windows(text.len()).position(|part| part.eq_ignore_ascii_case(text));
-    let head_len = find(b"\r\n\r\n").unwrap_or(0);
-    let find_in_head = |text: &[u8]| find(text).filter(|start| *start < head_len);
-    let is_from_browser = find_in_head(b" HTTP/1.1\r\n").is_some()
-        && find_in_head(b"\r\nUser-Agent: Mozilla/").is_some();
-    let start = find_in_head(KEEP_ALIVE).filter(|_| is_from_browser);
-    if let Some(start) = start {
+
+    let is_from_browser = find_in_head(&bytes, b" HTTP/1.1\r\n").is_some()
+        && find_in_head(&bytes, b"\r\nUser-Agent: Mozilla/").is_some();
+    if is_from_browser && let Some(start) = find_in_head(&bytes, KEEP_ALIVE) {
         drop(bytes.splice(start..start + KEEP_ALIVE.len(), CLOSE.iter().copied()));
     }
+
     bytes
+}
+
+/// Returns the position of `text`, if it begins within the complete head of a request.
+fn find_in_head(request: &[u8], text: &[u8]) -> Option<usize> {
+    let head_len = find_ignoring_case(request, b"\r\n\r\n")?;
+    find_ignoring_case(request, text).filter(|start| *start < head_len)
+}
+
+fn find_ignoring_case(bytes: &[u8], text: &[u8]) -> Option<usize> {
+    bytes.windows(text.len()).position(|window| window.eq_ignore_ascii_case(text))
 }
 
 /// Returns the meaning of the first bytes; `None` while they are the incomplete head of a request.
 /// A browser needs a host name that `is_own_host` accepts.
 pub(super) fn classify(bytes: &[u8], is_own_host: fn(&str) -> bool) -> Option<Opening> {
-    let mut words = bytes.splitn(2, |byte| *byte == b' ');
-    let method = words.next().and_then(|word| Method::from_bytes(word).ok());
-    let has_path = words.next().is_some_and(|rest| rest.starts_with(b"/"));
-    let Some(method) = method.filter(|_| has_path) else { return Some(Opening::Harmless) };
+    // A browser always begins with `METHOD /path HTTP/1.1`.
+    let Some(method) = request_method(bytes) else { return Some(Opening::Harmless) };
     let text = String::from_utf8_lossy(bytes);
-    if text.split_once('\n').is_some_and(|(line, _)| !line.ends_with(" HTTP/1.1\r")) {
+    if let Some((first_line, _)) = text.split_once('\n')
+        && !first_line.ends_with(" HTTP/1.1\r")
+    {
         return Some(Opening::Harmless);
     }
-    let Some((head, _body)) = text.split_once("\r\n\r\n") else {
-        return (bytes.len() > MAX_HEAD_LEN).then_some(Opening::Refused);
+
+    let head = match text.split_once("\r\n\r\n") {
+        Some((head, _body)) => head,
+        None if bytes.len() > MAX_HEAD_LEN => return Some(Opening::Refused),
+        None => return None,
     };
-    let parse = |line: &str| {
-        let (name, value) = line.split_once(':')?;
-        Some((name.parse::<HeaderName>().ok()?, value.trim().parse::<HeaderValue>().ok()?))
-    };
+    let Some(headers) = parse_headers(head) else { return Some(Opening::Refused) };
+    if !is_browser(&headers) {
+        return Some(Opening::Harmless);
+    }
+
+    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+    if !host.is_some_and(is_own_host) {
+        return Some(Opening::Refused);
+    }
+    if is_from_another_site(&method, &headers) {
+        return Some(Opening::ForeignPage(headers));
+    }
+
+    Some(Opening::Harmless)
+}
+
+/// Returns the method, if the bytes begin with a method and a path.
+fn request_method(bytes: &[u8]) -> Option<Method> {
+    let mut words = bytes.splitn(2, |byte| *byte == b' ');
+    let method = words.next()?;
+    let rest = words.next()?;
+    if !rest.starts_with(b"/") {
+        return None;
+    }
+
+    Method::from_bytes(method).ok()
+}
+
+/// Parses the headers below the request line, and skips malformed lines. Returns `None` if there
+/// are too many headers.
+fn parse_headers(head: &str) -> Option<HeaderMap> {
     let mut headers = HeaderMap::new();
-    for (name, value) in head.lines().skip(1).filter_map(parse) {
-        if headers.try_append(name, value).is_err() {
-            return Some(Opening::Refused);
+    for line in head.lines().skip(1) {
+        if let Some((name, value)) = line.split_once(':')
+            && let Ok(name) = name.parse::<HeaderName>()
+            && let Ok(value) = value.trim().parse::<HeaderValue>()
+        {
+            headers.try_append(name, value).ok()?;
         }
     }
-    let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
-    Some(if !is_browser(&headers) {
-        Opening::Harmless
-    } else if !host.is_some_and(is_own_host) {
-        Opening::Refused
-    } else if is_from_another_site(&method, &headers) {
-        Opening::ForeignPage(headers)
-    } else {
-        Opening::Harmless
-    })
+
+    Some(headers)
 }
 
 /// Returns `true` for the headers of a browser. A page can change the user agent in some browsers,

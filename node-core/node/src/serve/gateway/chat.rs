@@ -47,8 +47,8 @@ pub(crate) enum ChatError {
 
 impl Gateway {
     /// Sends `body` to `/v1/chat/completions`, and waits for the whole answer. The body must not
-    /// ask for a stream. Reservations rank the chat by `account`. Chats that share a `spread` prefer
-    /// distinct computers.
+    /// ask for a stream. `account` decides whether the chat may use a reserved server. Chats that
+    /// share a `spread` prefer distinct computers.
     ///
     /// There is no timeout. Dropping the future closes the connection, which ends the work of the
     /// server.
@@ -59,7 +59,9 @@ impl Gateway {
         spread: Option<&Spread>,
     ) -> Result<ChatReply, ChatError> {
         let body = body.clone();
-        let mut request = Request::new(Body::from(compute(move || body.to_string()).await));
+        let json = compute(move || body.to_string()).await;
+
+        let mut request = Request::new(Body::from(json));
         *request.method_mut() = Method::POST;
         *request.uri_mut() = Uri::from_static("/v1/chat/completions");
         request.headers_mut().extend([
@@ -67,43 +69,61 @@ impl Gateway {
             (header::USER_AGENT, HeaderValue::from_static("Covey")),
             (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
         ]);
+
         request.extensions_mut().insert(account);
         if let Some(spread) = spread {
             request.extensions_mut().insert(spread.clone());
         }
+
         let client = Downstream::local();
-        let (mut head, body) = Box::pin(self.serve_models(request, &client)).await.into_parts();
-        let body = to_bytes(body, MAX_RESPONSE_LEN).await;
-        let body = body.map_err(|error| ChatError::Unreadable { reason: error.to_string() })?;
+        let response = Box::pin(self.serve_models(request, &client)).await;
+        let (mut head, response_body) = response.into_parts();
+        let bytes = to_bytes(response_body, MAX_RESPONSE_LEN)
+            .await
+            .map_err(|error| ChatError::Unreadable { reason: error.to_string() })?;
+
+        // A response without `ServedBy` is an error of the gateway itself.
         match head.extensions.remove::<ServedBy>() {
-            Some(server) if head.status.is_success() => read_reply(&body, server),
-            Some(_) | None => Err(read_refusal(head.status, &body)),
+            Some(server) if head.status.is_success() => read_reply(&bytes, server),
+            _ => Err(read_refusal(head.status, &bytes)),
         }
     }
 }
 
+/// Parses a chat completion in the format of OpenAI.
 fn read_reply(body: &[u8], server: ServedBy) -> Result<ChatReply, ChatError> {
     let reply: Value = serde_json::from_slice(body)
         .map_err(|error| ChatError::Unreadable { reason: error.to_string() })?;
-    let text_at = |pointer| reply.pointer(pointer).and_then(Value::as_str);
-    let count_at = |pointer| reply.pointer(pointer).and_then(Value::as_u64).unwrap_or_default();
+    let text = text_at(&reply, "/choices/0/message/content").ok_or(ChatError::NoText)?;
+
     Ok(ChatReply {
-        text: text_at("/choices/0/message/content").ok_or(ChatError::NoText)?.to_owned(),
-        is_truncated: text_at("/choices/0/finish_reason") == Some("length"),
-        input_tokens: count_at("/usage/prompt_tokens"),
-        output_tokens: count_at("/usage/completion_tokens"),
+        text: text.to_owned(),
+        is_truncated: text_at(&reply, "/choices/0/finish_reason") == Some("length"),
+        input_tokens: count_at(&reply, "/usage/prompt_tokens"),
+        output_tokens: count_at(&reply, "/usage/completion_tokens"),
         server,
     })
 }
 
+/// Parses an error response, whose field `error` is an object with a message, or the text itself.
 fn read_refusal(status: StatusCode, body: &[u8]) -> ChatError {
     let refusal: Value = serde_json::from_slice(body).unwrap_or_default();
-    let text_at = |pointer| refusal.pointer(pointer).and_then(Value::as_str);
-    let message = text_at("/error/message").or_else(|| text_at("/error")).map_or_else(
-        || format!("the model server responded with the status {status}"),
-        str::to_owned,
-    );
+    let message = match text_at(&refusal, "/error/message").or_else(|| text_at(&refusal, "/error"))
+    {
+        Some(message) => message.to_owned(),
+        None => format!("the model server responded with the status {status}"),
+    };
+
     ChatError::Refused { status, message }
+}
+
+fn text_at<'a>(json: &'a Value, pointer: &str) -> Option<&'a str> {
+    json.pointer(pointer).and_then(Value::as_str)
+}
+
+/// Returns the number at a JSON pointer, or 0 if there is none.
+fn count_at(json: &Value, pointer: &str) -> u64 {
+    json.pointer(pointer).and_then(Value::as_u64).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -1,5 +1,8 @@
-//! Limits on the clients of an HTTP endpoint, so that none exhausts the node's file descriptors or
-//! takes the places of all others.
+//! Limits on the clients of an HTTP endpoint.
+//!
+//! An endpoint has a fixed number of *places*, and each connection holds one until it closes. This
+//! keeps clients from exhausting the node's file descriptors. A second limit for each IP address
+//! keeps one client from taking all places.
 
 use std::{
     collections::BTreeMap,
@@ -40,7 +43,8 @@ impl ClientLimits {
     pub(super) const CONTAINERS: Self =
         Self { connections: 1_024, per_address: 512, ..Self::LOOPBACK };
     /// Limits for the untrusted devices on the LAN. A browser opens six connections to a host. Each
-    /// request may take a file descriptor, so a connection has one, as in HTTP/1.1.
+    /// request may take a file descriptor, so a connection carries one request at a time, as in
+    /// HTTP/1.1.
     pub(super) const LAN: Self = Self { connections: 1_024, per_address: 64, streams: 1 };
 }
 
@@ -50,6 +54,7 @@ pub(super) struct ClientPlaces {
     per_address: usize,
     /// Addresses without a limit of their own, because each stands for many clients.
     proxies: TrustedProxies,
+    /// One permit for each free place.
     permits: Arc<Semaphore>,
     /// Number of connections from each address that has any.
     counts: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
@@ -62,6 +67,7 @@ pub(super) struct HttpClient<S> {
     _place: ClientPlace,
 }
 
+/// Place of one connection, which is released on drop.
 #[derive(Debug)]
 struct ClientPlace {
     address: IpAddr,
@@ -81,7 +87,8 @@ impl ClientPlaces {
         listener: &mut L,
     ) -> (HttpClient<L::Io>, SocketAddr) {
         loop {
-            // The semaphore is never closed.
+            // The permit is taken first, so that excess clients wait in the listen backlog. This
+            // cannot fail, because the semaphore is never closed.
             let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
             let (stream, peer) = listener.accept().await;
             if let Some(place) = self.take(peer.ip(), permit) {
@@ -90,14 +97,17 @@ impl ClientPlaces {
         }
     }
 
+    /// Takes a place for a client, unless its address has reached the limit.
     fn take(&self, ip: IpAddr, permit: Option<OwnedSemaphorePermit>) -> Option<ClientPlace> {
-        // A program can choose any address of loopback.
+        // A program can choose any address of loopback, so they all count as one.
         let address = if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip };
+
         let mut counts = self.counts.lock();
         let count = counts.entry(address).or_default();
         if *count >= self.per_address && !self.proxies.contains(ip) {
             return None;
         }
+
         *count += 1;
         Some(ClientPlace { address, counts: Arc::clone(&self.counts), _permit: permit })
     }
@@ -106,7 +116,9 @@ impl ClientPlaces {
 impl Drop for ClientPlace {
     fn drop(&mut self) {
         let mut counts = self.counts.lock();
-        if let Some(count) = counts.remove(&self.address).filter(|count| *count > 1) {
+        if let Some(count) = counts.remove(&self.address)
+            && count > 1
+        {
             counts.insert(self.address, count - 1);
         }
     }

@@ -1,4 +1,8 @@
 //! Load counts of agent instances, and the pool of idle HTTP connections.
+//!
+//! The gateway counts the requests and connections that it has in flight to each instance, and
+//! prefers the least busy replica. After a response, an HTTP connection stays in the pool for a
+//! moment, so that a burst of requests need not open a tunnel for each request.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -22,8 +26,13 @@ const LIFETIME: Duration = Duration::from_secs(1);
 /// Maximum number of idle connections: a quarter of the tunnels that a node may open.
 const MAX_IDLE: usize = 256;
 
-/// Name of an instance, and the route to it.
-pub(super) type Instance = (Name, Route);
+/// Running instance of an agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Instance {
+    /// Name of the agent, or of its replica.
+    pub(super) name: Name,
+    pub(super) route: Route,
+}
 
 /// Connections of one gateway; cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -61,11 +70,15 @@ impl Connections {
     /// node `own_id` come first, and the others rotate round-robin.
     pub(super) fn sort(&self, instances: &mut [Instance], own_id: NodeId) {
         let table = self.0.lock();
+
+        // The sort is stable, so the rotation decides the order of instances that tie.
         if let Some(offset) = table.round_robin.checked_rem(instances.len()) {
             instances.rotate_left(offset);
         }
-        instances.sort_by_key(|(name, route)| {
-            (table.in_flight.get(name).copied().unwrap_or_default(), route.node != own_id)
+        instances.sort_by_key(|instance| {
+            let load = table.in_flight.get(&instance.name).copied().unwrap_or_default();
+            let is_remote = instance.route.node != own_id;
+            (load, is_remote)
         });
     }
 
@@ -88,15 +101,19 @@ impl Connections {
         if connection.opened.elapsed() >= LIFETIME {
             return;
         }
+
         let mut table = self.0.lock();
         if table.idle.len() == MAX_IDLE {
             table.idle.pop_front();
         }
         table.idle.push_back(connection);
+
         if table.expiry.is_none() {
             let connections = self.clone();
-            let expire = move || connections.clone().expire();
-            let task = Task::spawn(table.supervisor.supervise("connection expiry", expire));
+            let expiry = table
+                .supervisor
+                .supervise("connection expiry", move || connections.clone().expire());
+            let task = Task::spawn(expiry);
             table.expiry = Some(task);
         }
     }
@@ -104,8 +121,10 @@ impl Connections {
     /// Removes from the pool the newest connection to `instance` that is ready for a request.
     pub(super) fn take(&self, instance: &Instance) -> Option<HttpConnection> {
         let mut table = self.0.lock();
-        let is_ready = |idle: &HttpConnection| idle.instance == *instance && idle.sender.is_ready();
-        let index = table.idle.iter().rposition(is_ready)?;
+        let index = table
+            .idle
+            .iter()
+            .rposition(|idle| idle.instance == *instance && idle.sender.is_ready())?;
         table.idle.remove(index)
     }
 
@@ -113,6 +132,7 @@ impl Connections {
     async fn expire(self) {
         loop {
             sleep(LIFETIME).await;
+
             let mut table = self.0.lock();
             table.idle.retain(|idle| idle.opened.elapsed() < LIFETIME);
             if table.idle.is_empty() {
@@ -123,7 +143,7 @@ impl Connections {
     }
 }
 
-/// Request or TCP connection in flight.
+/// Guard that counts a request or a TCP connection as load of an instance, until it is dropped.
 #[derive(Debug)]
 pub(super) struct InFlight {
     connections: Connections,
@@ -133,11 +153,11 @@ pub(super) struct InFlight {
 impl Drop for InFlight {
     fn drop(&mut self) {
         let mut table = self.connections.0.lock();
-        if let Some(count) = table.in_flight.get_mut(&self.instance) {
-            *count -= 1;
-            if *count == 0 {
-                table.in_flight.remove(&self.instance);
-            }
+        let Some(count) = table.in_flight.get_mut(&self.instance) else { return };
+
+        *count -= 1;
+        if *count == 0 {
+            table.in_flight.remove(&self.instance);
         }
     }
 }
@@ -155,7 +175,7 @@ mod tests {
 
     fn instance(name: &str, node: u8, epoch: u64) -> Instance {
         let route = Route { node: NodeId([node; 32]), epoch: Epoch(epoch), token: None };
-        (Name::new(name).unwrap(), route)
+        Instance { name: Name::new(name).unwrap(), route }
     }
 
     #[tokio::test(start_paused = true)]
@@ -213,7 +233,7 @@ mod tests {
             let replicas = [("photos.1", 2), ("photos.2", 1), ("photos.3", 3)];
             let mut replicas = replicas.map(|(name, node)| instance(name, node, 1));
             connections.sort(&mut replicas, OWN_ID);
-            replicas[0].0.clone()
+            replicas[0].name.clone()
         };
 
         let requests: Vec<_> =

@@ -31,20 +31,19 @@ impl Gateway {
             .await;
     }
 
+    /// Binds the port `number` in one container network once it is free, and serves its clients.
     async fn listen_at_gateway(&self, network: ContainerNetwork, number: u16, agent: &Name) {
-        loop {
+        let listener = loop {
             match bind(network, number) {
-                Ok(listener) => {
-                    return self
-                        .accept_clients(listener, PortClients::Containers, number, agent)
-                        .await;
-                }
+                Ok(listener) => break listener,
                 // An agent that runs on this node may have bound the port on all addresses.
                 // Containers then reach the agent directly.
                 Err(_) if self.runs_here(agent) => return,
                 Err(_) => sleep(BIND_INTERVAL).await,
             }
-        }
+        };
+
+        self.accept_clients(listener, PortClients::Containers, number, agent).await;
     }
 
     fn runs_here(&self, agent: &Name) -> bool {
@@ -54,15 +53,15 @@ impl Gateway {
     /// Serves HTTP at `port` to the containers, until the future is dropped: agents have the same
     /// address there as on loopback.
     pub(crate) async fn serve_containers(&self, port: u16) {
-        let serve = |network| async move {
+        self.run_on_container_network(|network| async move {
             match bind(network, port) {
                 Ok(listener) => self.serve_audience(listener).await,
                 Err(error) => {
                     tracing::warn!(port, %error, "containers do not reach agents by HTTP");
                 }
             }
-        };
-        self.run_on_container_network(serve).await;
+        })
+        .await;
     }
 
     /// Runs `listen` for each container network while it exists. A change of one network leaves the
@@ -74,9 +73,12 @@ impl Gateway {
         let mut networks = self.host.container_networks();
         let mut handles = BTreeMap::<ContainerNetwork, AbortHandle>::new();
         let mut listeners = FuturesUnordered::new();
+
         loop {
             let current: BTreeSet<ContainerNetwork> =
                 networks.borrow_and_update().values().copied().collect();
+
+            // Stop the listeners of the networks that are gone, and start one for each new network.
             handles.retain(|network, handle| {
                 let exists = current.contains(network);
                 if !exists {
@@ -84,6 +86,7 @@ impl Gateway {
                 }
                 exists
             });
+
             for network in current {
                 if let Entry::Vacant(entry) = handles.entry(network) {
                     let (listener, handle) = abortable(listen(network));
@@ -91,6 +94,8 @@ impl Gateway {
                     entry.insert(handle);
                 }
             }
+
+            // The listeners are not tasks, and only run while they are polled here.
             tokio::select! {
                 Some(_ended) = listeners.next() => {}
                 // `changed` fails only after the host has shut down.
@@ -111,6 +116,7 @@ fn bind(network: ContainerNetwork, port: u16) -> io::Result<AudienceListener> {
     #[cfg(target_os = "linux")]
     rustix::net::sockopt::set_ip_freebind(&socket, true)?;
     socket.bind((network.gateway, port).into())?;
+
     let listener = socket.listen(BACKLOG)?;
     let audience = Audience::Containers(network);
     Ok(AudienceListener { listener, audience })

@@ -1,4 +1,7 @@
-//! Pages that may use the models (WHATWG Fetch, CORS protocol).
+//! Cross-origin access to the models (WHATWG Fetch, CORS protocol).
+//!
+//! Many chat applications are web pages, and a browser lets them read a response only if its
+//! headers permit that. `model_access` decides which pages are admitted, with these helpers.
 
 use axum::{
     http::{HeaderMap, HeaderValue, StatusCode, header},
@@ -9,7 +12,8 @@ use super::headers::is_loopback;
 
 /// Schemes of the pages of installed applications, which no website can have.
 const APPLICATION_SCHEMES: [&str; 5] = ["app", "file", "tauri", "vscode-file", "vscode-webview"];
-/// Host of the pages of Tauri applications on Windows. The pages of agents have a port.
+/// Host of the pages of Tauri applications on Windows. An agent named `tauri` does not match,
+/// because the origins of agents include a port.
 const TAURI_HOST: &str = "tauri.localhost";
 
 /// Returns `true` for the origin of an application, or of a server on the client's own computer.

@@ -1,4 +1,8 @@
 //! Current addresses of agents on this node, and the clients that are admitted to them.
+//!
+//! The *entrance* is the part of a node that serves agents to devices without Covey. It admits a
+//! device that is on the same link of a *home network*, such as the network in which the node was
+//! paired, or in a subnet that the settings allow. Away from home, the entrance admits no device.
 
 use std::net::IpAddr;
 
@@ -18,11 +22,13 @@ pub(super) struct EntranceTable {
     pub(super) settings: NodeSettings,
 }
 
-/// Networks that decide about one device.
+/// Networks that decide whether a device is admitted.
 #[derive(Clone, Copy, Debug)]
 struct Networks<'a> {
     homes: &'a [NetworkId],
+    /// Networks to which this computer is connected right now.
     current: &'a [NetworkId],
+    /// Further subnets that the settings admit, such as a VPN.
     allowed: &'a Subnets,
 }
 
@@ -35,7 +41,7 @@ impl EntranceTable {
         Self { addresses: watch::Sender::default(), homes: watch::Sender::default(), settings }
     }
 
-    /// Returns the proxies that the settings name, at the time of each question.
+    /// Returns the trusted proxies. The result follows later changes of the settings.
     pub(super) fn proxies(&self) -> TrustedProxies {
         TrustedProxies(Some(self.settings.clone()))
     }
@@ -45,7 +51,8 @@ impl EntranceTable {
     pub(super) fn admits(&self, local_ip: IpAddr, peer: IpAddr) -> bool {
         let is_on_link = covey_net::is_on_link(local_ip, peer);
         self.with_networks(|networks| {
-            is_on_link && networks.is_home(local_ip) || networks.allows(local_ip, peer)
+            let is_neighbour_at_home = is_on_link && networks.is_home(local_ip);
+            is_neighbour_at_home || networks.allows(local_ip, peer)
         })
     }
 
@@ -62,8 +69,10 @@ impl EntranceTable {
         self.with_networks(|networks| ips.into_iter().filter(|ip| networks.is_open(*ip)).collect())
     }
 
-    /// Reads the current networks for each call, because a computer that resumes in a foreign
-    /// network accepts connections before its node notices the change.
+    /// Runs `decide` on the current networks.
+    ///
+    /// They are read again for each call, because a computer that resumes in a foreign network
+    /// accepts connections before its node notices the change.
     fn with_networks<T>(&self, decide: impl FnOnce(Networks<'_>) -> T) -> T {
         let current = covey_net::local_networks();
         let values = self.settings.values();
@@ -76,17 +85,23 @@ impl Networks<'_> {
     /// Returns `true` if this machine's address `local_ip` lies in a home network, and in no other.
     fn is_home(self, local_ip: IpAddr) -> bool {
         let IpAddr::V4(local_ip) = local_ip else { return false };
-        let mut matching_networks =
-            self.current.iter().filter(|network| network.contains(local_ip)).peekable();
-        matching_networks.peek().is_some()
-            && matching_networks.all(|network| self.homes.contains(network))
+
+        let mut is_in_home_network = false;
+        for network in self.current.iter().filter(|network| network.contains(local_ip)) {
+            if !self.homes.contains(network) {
+                return false;
+            }
+            is_in_home_network = true;
+        }
+
+        is_in_home_network
     }
 
     /// Returns `true` if `local_ip` lies in a home network or in an allowed subnet. The latter
     /// counts only at home, because a foreign network may use the same numbers.
     fn is_open(self, local_ip: IpAddr) -> bool {
         let is_at_home = self.current.iter().any(|network| self.homes.contains(network));
-        self.is_home(local_ip) || is_at_home && self.allowed.contains(local_ip)
+        self.is_home(local_ip) || (is_at_home && self.allowed.contains(local_ip))
     }
 
     /// Returns `true` for a device in an allowed subnet that has connected to an open address.
@@ -102,15 +117,19 @@ impl TrustedProxies {
     }
 }
 
-/// Returns `true` for an address that no client on the internet has. VPNs and providers share the
-/// range of RFC 6598, so it counts only if the allowed subnets do not reach beyond it.
+/// Returns `true` for an address that no client on the internet has.
 fn is_private(peer: IpAddr, allowed: &Subnets) -> bool {
     const BELOW_SHARED_RANGE: [u8; 4] = [100, 63, 255, 255];
 
     let IpAddr::V4(ip) = peer.to_canonical() else { return peer.is_loopback() };
-    if matches!(ip.octets(), [100, 64..128, ..]) {
+
+    // Both VPNs and internet providers use the range 100.64.0.0/10 (RFC 6598). It counts as private
+    // only if the allowed subnets do not reach beyond it.
+    let is_in_shared_range = matches!(ip.octets(), [100, 64..128, ..]);
+    if is_in_shared_range {
         return !allowed.contains(BELOW_SHARED_RANGE.into());
     }
+
     ip.is_private() || ip.is_loopback() || ip.is_link_local()
 }
 

@@ -1,4 +1,5 @@
-//! Headers of requests, and the first bytes at a TCP port and in a tunnel, under fuzzing.
+//! Fuzz targets of the gateway: the headers of a request, the first bytes at a TCP port, and the
+//! request that opens a tunnel.
 
 use axum::http::{HeaderName, HeaderValue, Request, Version};
 use covey_simulator::fuzz::{Parser, consume, seeds_of};
@@ -20,24 +21,26 @@ fn check_opening(bytes: &[u8]) {
     consume(browser::classify(bytes, headers::is_local));
 }
 
-/// Reads a URI and headers, one per line, in place of hyper. The agent must see the client's true
-/// address, and no other.
+/// Builds a request from a URI and headers, one per line, and prepares it for an agent. Whatever
+/// the headers claim, the agent must see the client's true address, and no other.
 fn check_head(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
     let mut lines = text.lines();
     let (mut parts, ()) = Request::new(()).into_parts();
     parts.version = Version::HTTP_2;
     parts.uri = lines.next().and_then(|uri| uri.parse().ok()).unwrap_or_default();
+
     for (name, value) in lines.filter_map(|line| line.split_once(':')) {
-        consume((
-            headers::agent_of(value),
-            headers::is_loopback(value),
-            names::is_private_host(value),
-        ));
+        // Each value also serves as input for the parsers of host names.
+        consume(headers::agent_of(value));
+        consume(headers::is_loopback(value));
+        consume(names::is_private_host(value));
+
         if let (Ok(name), Ok(value)) = (name.parse::<HeaderName>(), value.parse::<HeaderValue>()) {
             parts.headers.append(name, value);
         }
     }
+
     consume(headers::is_from_another_site(&parts.method, &parts.headers));
     let client = Downstream::local();
     let wants_upgrade = headers::is_upgrade(&parts.headers);

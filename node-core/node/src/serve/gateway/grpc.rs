@@ -1,7 +1,7 @@
 //! gRPC calls, which reach their agent by HTTP/2. All other requests reach it by HTTP/1.1.
 //!
-//! Each client has separate connections to agents, so its flow control and the agent's limit on streams
-//! delay no other client.
+//! Each client has separate connections to agents, so its flow control and the agent's limit on
+//! streams delay no other client.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -33,7 +33,11 @@ use super::{
 use crate::observe::traffic::{PendingCount, TrafficMeter};
 
 /// Connection to an instance, with the meter of that instance.
-type GrpcSender = (SendRequest<Body>, Arc<TrafficMeter>);
+#[derive(Clone, Debug)]
+struct GrpcSender {
+    requests: SendRequest<Body>,
+    meter: Arc<TrafficMeter>,
+}
 
 /// Connections of one client.
 #[derive(Debug, Default)]
@@ -41,6 +45,7 @@ pub(super) struct GrpcConnections(Mutex<GrpcTable>);
 
 #[derive(Debug, Default)]
 struct GrpcTable {
+    /// Connection to each instance, with the route over which it was opened.
     open: BTreeMap<Name, (Route, GrpcSender)>,
     /// Last time at which a call skipped the open connections to try a less busy instance.
     last_rebalance: Option<Instant>,
@@ -54,35 +59,44 @@ impl GrpcConnections {
     /// call per [`RETRY_INTERVAL`] therefore gets `None` in order to try it.
     fn choose(&self, instances: Vec<Instance>) -> Option<(Name, GrpcSender)> {
         let mut table = self.0.lock();
-        table.open.retain(|_, (_, (sender, _))| !sender.is_closed());
-        let (index, connection) =
-            instances.into_iter().enumerate().find_map(|(index, (name, route))| {
-                let (_, sender) =
-                    table.open.get(&name).filter(|(open_route, _)| *open_route == route)?;
-                Some((index, (name, sender.clone())))
-            })?;
-        if index > 0 && table.last_rebalance.is_none_or(|time| time.elapsed() >= RETRY_INTERVAL) {
-            table.last_rebalance = Some(Instant::now());
-            return None;
+        table.open.retain(|_, (_, sender)| !sender.requests.is_closed());
+
+        for (index, instance) in instances.into_iter().enumerate() {
+            let sender = match table.open.get(&instance.name) {
+                Some((route, sender)) if *route == instance.route => sender.clone(),
+                _ => continue,
+            };
+
+            let is_least_busy = index == 0;
+            if !is_least_busy
+                && table.last_rebalance.is_none_or(|time| time.elapsed() >= RETRY_INTERVAL)
+            {
+                table.last_rebalance = Some(Instant::now());
+                return None;
+            }
+            return Some((instance.name, sender));
         }
-        Some(connection)
+
+        None
     }
 
     /// Stores a connection for later calls. An earlier connection to the same instance closes after
     /// its last call.
-    fn keep(&self, (name, route): Instance, sender: GrpcSender) {
-        self.0.lock().open.insert(name, (route, sender));
+    fn keep(&self, instance: Instance, sender: GrpcSender) {
+        self.0.lock().open.insert(instance.name, (instance.route, sender));
     }
 }
 
 /// Returns `true` for a gRPC call, but not for gRPC-Web.
 pub(super) fn is_grpc(request: &Request) -> bool {
-    let is_grpc_type = |content_type: &HeaderValue| {
-        let rest = content_type.as_bytes().strip_prefix(b"application/grpc");
-        matches!(rest, Some([] | [b'+' | b';', ..]))
-    };
-    request.version() == Version::HTTP_2
-        && request.headers().get(header::CONTENT_TYPE).is_some_and(is_grpc_type)
+    if request.version() != Version::HTTP_2 {
+        return false;
+    }
+    let Some(content_type) = request.headers().get(header::CONTENT_TYPE) else { return false };
+
+    // A format such as `+proto`, or parameters, may follow.
+    let suffix = content_type.as_bytes().strip_prefix(b"application/grpc");
+    matches!(suffix, Some([] | [b'+' | b';', ..]))
 }
 
 impl Gateway {
@@ -98,24 +112,27 @@ impl Gateway {
         let (mut parts, body) = request.into_parts();
         prepare_call(&mut parts, client);
         let mut request = Request::from_parts(parts, body);
+
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let mut attempts = 0;
         loop {
             attempts += 1;
-            let ((mut sender, meter), in_flight) =
-                self.grpc_connection(agent, client, deadline).await?;
-            match sender.try_send_request(request).await {
+            let (mut sender, in_flight) = self.grpc_connection(agent, client, deadline).await?;
+            let mut failure = match sender.requests.try_send_request(request).await {
                 Ok(response) => {
-                    count.finish_in(&meter, response.status().as_u16());
+                    count.finish_in(&sender.meter, response.status().as_u16());
                     return Ok((response, in_flight));
                 }
-                Err(mut failure) => match failure.take_message() {
-                    Some(unsent_request) if attempts < MAX_ATTEMPTS => request = unsent_request,
-                    Some(_) | None => {
-                        count.finish_in(&meter, StatusCode::BAD_GATEWAY.as_u16());
-                        return Err(failure.into_error().into());
-                    }
-                },
+                Err(failure) => failure,
+            };
+
+            // hyper returns the request only if none of it was sent (G1).
+            match failure.take_message() {
+                Some(unsent_request) if attempts < MAX_ATTEMPTS => request = unsent_request,
+                _ => {
+                    count.finish_in(&sender.meter, StatusCode::BAD_GATEWAY.as_u16());
+                    return Err(failure.into_error().into());
+                }
             }
         }
     }
@@ -132,16 +149,19 @@ impl Gateway {
         {
             return Ok((sender, self.connections.begin(&instance)));
         }
+
         let NewConnection { tunnel, instance, in_flight } =
             self.connect(agent, AgentPort::Http, deadline).await?;
-        let mut builder =
-            Builder::new(InstanceExecutor { gateway: self.clone(), instance: instance.clone() });
+
+        let executor = InstanceExecutor { gateway: self.clone(), instance: instance.clone() };
+        let mut builder = Builder::new(executor);
         builder.initial_stream_window_size(STREAM_WINDOW);
         builder.initial_connection_window_size(ClientLimits::LOOPBACK.streams * STREAM_WINDOW);
-        let (sender, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
+        let (requests, connection) = builder.handshake(TokioIo::new(tunnel)).await?;
         // The task ends when the last sender is dropped, or when the tasks of the executor end.
         self.tasks.spawn(connection.map(drop));
-        let sender = (sender, self.meters.meter(&instance.0));
+
+        let sender = GrpcSender { requests, meter: self.meters.meter(&instance.name) };
         client.grpc.keep(instance, sender.clone());
         Ok((sender, in_flight))
     }
@@ -167,6 +187,8 @@ fn prepare_call(parts: &mut Parts, client: &Downstream) {
     prepare(parts, client, false);
     // Servers refuse a call whose client does not accept trailers.
     parts.headers.insert(header::TE, HeaderValue::from_static("trailers"));
+
+    // HTTP/2 carries the scheme and the host in the URI, instead of a `Host` header.
     let mut uri = parts.uri.clone().into_parts();
     uri.scheme = Some(Scheme::HTTP);
     uri.authority =
@@ -188,13 +210,14 @@ mod tests {
     async fn instance_without_a_connection_is_tried_by_few_calls() {
         let instance = |name: &str, epoch| {
             let route = Route { node: NodeId([1; 32]), epoch: Epoch(epoch), token: None };
-            (Name::new(name).unwrap(), route)
+            Instance { name: Name::new(name).unwrap(), route }
         };
         let (client, _server) = duplex(1_024);
         let builder = Builder::new(TokioExecutor::new());
         let (sender, _connection) = builder.handshake(TokioIo::new(client)).await.unwrap();
         let connections = GrpcConnections::default();
-        connections.keep(instance("api.2", 1), (sender, Arc::default()));
+        connections
+            .keep(instance("api.2", 1), GrpcSender { requests: sender, meter: Arc::default() });
         let is_reused =
             || connections.choose(vec![instance("api.1", 1), instance("api.2", 1)]).is_some();
 

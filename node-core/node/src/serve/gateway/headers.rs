@@ -1,4 +1,7 @@
 //! Headers of requests to agents, and of their responses (RFC 9110, section 7.6: intermediaries).
+//!
+//! These functions do three jobs for the gateway: they parse the `Host` header, rewrite a message
+//! for its next hop, and recognise the requests that a foreign web page made a browser send (G3).
 
 use std::net::IpAddr;
 
@@ -47,8 +50,13 @@ pub(crate) fn agent_of(host: &str) -> Option<&str> {
 pub(super) fn strip_domain<'h>(host: &'h str, domain: &str) -> Option<&'h str> {
     let name = without_port(host);
     let name = name.strip_suffix('.').unwrap_or(name);
-    let (agent, suffix) = name.split_at_checked(name.len().checked_sub(domain.len())?)?;
-    (suffix.eq_ignore_ascii_case(domain) && !agent.is_empty()).then_some(agent)
+    let domain_start = name.len().checked_sub(domain.len())?;
+    let (agent, suffix) = name.split_at_checked(domain_start)?;
+    if agent.is_empty() || !suffix.eq_ignore_ascii_case(domain) {
+        return None;
+    }
+
+    Some(agent)
 }
 
 /// Returns the name or IPv4 address in a `Host` header.
@@ -67,16 +75,19 @@ pub(super) fn is_upgrade(headers: &HeaderMap) -> bool {
 
 /// Rewrites a request for the connection to the agent.
 pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: bool) {
-    let upgrade = parts.headers.get(header::UPGRADE).filter(|_| wants_upgrade).cloned();
+    // `Upgrade` is a hop-by-hop header, so the gateway has to request the upgrade again.
+    let upgrade = if wants_upgrade { parts.headers.get(header::UPGRADE).cloned() } else { None };
     remove_hop_by_hop(&mut parts.headers);
     if let Some(protocol) = upgrade {
         parts.headers.insert(header::UPGRADE, protocol);
         parts.headers.insert(header::CONNECTION, HeaderValue::from_static("upgrade"));
     }
+
     describe_client(&mut parts.headers, client);
     if parts.version == Version::HTTP_2 {
         join_cookies(&mut parts.headers);
     }
+
     // An origin server expects only the path, not an absolute URI (RFC 9112, section 3.2.1).
     if parts.uri.authority().is_some() {
         let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
@@ -96,6 +107,7 @@ fn describe_client(headers: &mut HeaderMap, client: &Downstream) {
         }
         headers.insert(FORWARDED_FOR, client.address.clone());
     }
+
     if let Some(host) = headers.get(header::HOST).cloned() {
         headers.entry(FORWARDED_HOST).or_insert(host);
     }
@@ -106,21 +118,30 @@ fn is_from_proxy(headers: &HeaderMap, client: &Downstream) -> bool {
     headers.contains_key(FORWARDED_FOR) && client.is_trusted_proxy()
 }
 
-/// Returns `true` for a header by which a client could spoof its address or its scheme. Servers
-/// with CGI variables read an underscore as a hyphen (RFC 3875, section 4.1.18).
+/// Returns `true` for a header by which a client could spoof its address or its scheme.
 fn describes_client(name: &str) -> bool {
-    let starts_with = |prefix: &str| {
-        let letters = name.bytes().map(|byte| if byte == b'_' { b'-' } else { byte });
-        letters.take(prefix.len()).eq(prefix.bytes())
-    };
-    name == "forwarded" || starts_with("x-forwarded-") || starts_with("x-real-ip")
+    name == "forwarded" || has_cgi_prefix(name, "x-forwarded-") || has_cgi_prefix(name, "x-real-ip")
 }
 
-/// Returns the address of the client, or the one that a trusted proxy has added last.
+/// Whether the name of a header begins with `prefix` for a server with CGI variables. Such a server
+/// does not tell an underscore from a hyphen (RFC 3875, section 4.1.18).
+fn has_cgi_prefix(name: &str, prefix: &str) -> bool {
+    name.bytes()
+        .map(|byte| if byte == b'_' { b'-' } else { byte })
+        .take(prefix.len())
+        .eq(prefix.bytes())
+}
+
+/// Returns the address of the client. Behind a trusted proxy, this is the address that the proxy
+/// appended to `X-Forwarded-For`.
 pub(super) fn client_address<'a>(headers: &'a HeaderMap, client: &'a Downstream) -> &'a [u8] {
-    let stated = headers.get_all(FORWARDED_FOR).into_iter().next_back();
-    let addresses = stated.filter(|_| client.is_trusted_proxy()).unwrap_or(&client.address);
-    addresses.as_bytes().rsplit(|byte| *byte == b',').next().unwrap_or_default().trim_ascii()
+    let addresses = match headers.get_all(FORWARDED_FOR).into_iter().next_back() {
+        Some(forwarded) if client.is_trusted_proxy() => forwarded,
+        _ => &client.address,
+    };
+
+    let last_address = addresses.as_bytes().rsplit(|byte| *byte == b',').next();
+    last_address.unwrap_or_default().trim_ascii()
 }
 
 /// Joins the cookies in one header, as HTTP/1.1 requires (RFC 9113, section 8.2.3).
@@ -157,6 +178,7 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
     if headers.contains_key(header::TRANSFER_ENCODING) {
         headers.remove(header::CONTENT_LENGTH);
     }
+
     let listed_names: Vec<HeaderName> = headers
         .get_all(header::CONNECTION)
         .iter()
@@ -173,63 +195,78 @@ pub(super) fn remove_hop_by_hop(headers: &mut HeaderMap) {
 /// page, which may belong to another agent, could otherwise read or control what an agent serves.
 /// Frames count too, since they enable clickjacking.
 pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool {
-    let header_text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    let is_link = || {
-        *method == Method::GET
-            && header_text(FETCH_MODE) == Some("navigate")
-            && header_text(FETCH_DEST).is_none_or(|destination| destination == "document")
-    };
-    let host = header_text(header::HOST);
+    let host = header_text(headers, header::HOST);
+    let fetch_site = header_text(headers, FETCH_SITE);
+
     // Browsers send the `Sec-Fetch-*` headers that identify a link only to loopback hosts. For
     // other hosts the referer is ignored, since every link to them would otherwise be refused.
-    let referer = || header_text(header::REFERER).filter(|_| host.is_none_or(is_local));
-    let is_foreign = match header_text(header::ORIGIN).or_else(referer).map(host_of) {
+    let mut page_url = header_text(headers, header::ORIGIN);
+    if page_url.is_none() && host.is_none_or(is_local) {
+        page_url = header_text(headers, header::REFERER);
+    }
+
+    let is_foreign = match page_url.map(host_of) {
         // A page with the referrer policy `no-referrer` sends the origin `null` with its own forms.
-        Some("") if header_text(FETCH_SITE) == Some("same-origin") => false,
-        Some(page) => !host.is_some_and(|host| host.eq_ignore_ascii_case(page)),
-        None => matches!(header_text(FETCH_SITE), Some("cross-site" | "same-site")),
+        Some("") if fetch_site == Some("same-origin") => false,
+        Some(page_host) => !host.is_some_and(|host| host.eq_ignore_ascii_case(page_host)),
+        None => matches!(fetch_site, Some("cross-site" | "same-site")),
     };
-    is_foreign && !is_link()
+    is_foreign && !is_link(method, headers)
 }
 
-/// Returns `true` if the page that sent a request is one of the further `origins` of a port. The
-/// name of an agent stands for its page at `endpoint_port` alone, because any program can serve
-/// `NAME.localhost` at another port.
+/// Whether a request opens a page in a window of the browser, as a click on a link does.
+fn is_link(method: &Method, headers: &HeaderMap) -> bool {
+    *method == Method::GET
+        && header_text(headers, FETCH_MODE) == Some("navigate")
+        && header_text(headers, FETCH_DEST).is_none_or(|destination| destination == "document")
+}
+
+/// Returns `true` if the page that sent a request matches one of the `origins` that a port lists.
+///
+/// An entry is a full origin, `SCHEME://*`, `null`, or the name of an agent. A name stands only for
+/// the agent's page at `endpoint_port`, because any program can serve `NAME.localhost` at another
+/// port.
 pub(super) fn is_from_listed_origin(
     headers: &HeaderMap,
     origins: &[String],
     endpoint_port: Option<u16>,
 ) -> bool {
-    let header_text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
-    let Some(url) = header_text(header::ORIGIN).or_else(|| header_text(header::REFERER)) else {
-        return false;
-    };
+    let url =
+        header_text(headers, header::ORIGIN).or_else(|| header_text(headers, header::REFERER));
+    let Some(url) = url else { return false };
     let Some((scheme, _)) = url.split_once("://") else {
         return url == "null" && origins.iter().any(|listed| listed == "null");
     };
-    let page = host_of(url);
-    let host = header_text(header::HOST).unwrap_or_default();
+    let page_host = host_of(url);
+
+    // Find the agent that served the page, if the page came through this gateway.
+    let host = header_text(headers, header::HOST).unwrap_or_default();
     let domain = if strip_domain(host, ".local").is_some() { ".local" } else { ".localhost" };
     let own_scheme = if endpoint_port == Some(Port::HTTPS) { "https" } else { "http" };
-    let agent = strip_domain(page, domain)
-        .filter(|_| scheme == own_scheme && port_of(page) == endpoint_port);
-    let origin = format!("{scheme}://{page}");
-    let is_page = |listed: &String| {
+    let is_at_endpoint = scheme == own_scheme && port_of(page_host) == endpoint_port;
+    let page_agent = if is_at_endpoint { strip_domain(page_host, domain) } else { None };
+
+    let origin = format!("{scheme}://{page_host}");
+    origins.iter().any(|listed| {
         listed.eq_ignore_ascii_case(&origin)
             || listed.strip_suffix("://*") == Some(scheme)
-            || agent.is_some_and(|agent| listed.eq_ignore_ascii_case(agent))
-    };
-    origins.iter().any(is_page)
+            || page_agent.is_some_and(|agent| listed.eq_ignore_ascii_case(agent))
+    })
+}
+
+fn header_text(headers: &HeaderMap, name: HeaderName) -> Option<&str> {
+    headers.get(name)?.to_str().ok()
 }
 
 /// Returns the port in a `Host` header.
 pub(super) fn port_of(host: &str) -> Option<u16> {
-    host.rsplit_once(':')?.1.parse().ok()
+    let (_name, port) = host.rsplit_once(':')?;
+    port.parse().ok()
 }
 
 /// Returns the host and the port of a URL; empty if there is no host.
 fn host_of(url: &str) -> &str {
-    let rest = url.split_once("://").map_or("", |(_, rest)| rest);
+    let Some((_scheme, rest)) = url.split_once("://") else { return "" };
     rest.split('/').next().unwrap_or_default()
 }
 
@@ -241,10 +278,12 @@ pub(super) fn is_local(host: &str) -> bool {
 /// Returns `true` if a `Host` header names loopback, with any port or none.
 #[must_use]
 pub fn is_loopback(host: &str) -> bool {
+    // The last colon may also belong to an IPv6 address, as in `[::1]`.
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.parse::<u16>().is_ok() => name,
-        Some(_) | None => host,
+        _ => host,
     };
+
     let ip = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
     name.eq_ignore_ascii_case("localhost") || ip.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }

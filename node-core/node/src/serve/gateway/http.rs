@@ -1,4 +1,8 @@
-//! HTTP requests to agents.
+//! Reverse proxy for HTTP requests to agents.
+//!
+//! Every endpoint calls `Gateway::serve` once it knows the agent of a request. That method refuses
+//! foreign pages, selects an instance, and streams the request and the response. It also relays
+//! upgraded connections, and retries a safe request whose instance is lost.
 
 use std::{
     io, mem,
@@ -10,7 +14,7 @@ use std::{
 use axum::{
     body::{Body, Bytes},
     extract::Request,
-    http::{StatusCode, Version, header::HOST},
+    http::{HeaderMap, StatusCode, Version},
     response::{IntoResponse as _, Response},
 };
 use covey_types::Name;
@@ -29,6 +33,7 @@ use tokio::{
 
 use super::{
     AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection, agent_of,
+    audience::host_of,
     connections::{HttpConnection, InFlight, Instance},
     grpc::is_grpc,
     headers::{
@@ -93,36 +98,38 @@ impl Gateway {
     ) -> Response {
         if is_from_another_site(request.method(), request.headers()) {
             let origins = Box::pin(self.origins(agent, AgentPort::Http)).await;
-            let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
-            // Under `NAME.localhost` and `NAME.local`, other agents have the port of this request.
-            let port = host
-                .filter(|host| agent_of(host).or_else(|| strip_domain(host, ".local")).is_some())
-                .map_or_else(|| self.endpoint_port.get().copied(), port_of);
+            let port = self.port_of_agent_pages(request.headers());
             if !is_from_listed_origin(request.headers(), &origins, port) {
                 return (StatusCode::FORBIDDEN, FOREIGN_PAGE_TEXT).into_response();
             }
         }
+
         let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);
-        let upgrade = is_upgrade(request.headers()).then(|| hyper::upgrade::on(&mut request));
+        let wants_upgrade = is_upgrade(request.headers());
+        let upgrade = if wants_upgrade { Some(hyper::upgrade::on(&mut request)) } else { None };
         let replica = self.replica_for(agent, client_address(request.headers(), client));
         let target = replica.as_ref().unwrap_or(agent);
+
         // Rare paths are boxed to keep this future small, because it is moved for each request.
-        let response = if is_grpc(&request) {
-            let response = Box::pin(self.forward_grpc(target, request, client, &mut count)).await;
-            response.map(|(response, in_flight)| {
+        let result = if is_grpc(&request) {
+            let call = Box::pin(self.forward_grpc(target, request, client, &mut count));
+            call.await.map(|(response, in_flight)| {
                 response.map(|rest| AgentResponseBody { first: None, rest, in_flight })
             })
         } else {
-            self.forward(target, request, client, upgrade.is_some(), &mut count).await
+            self.forward(target, request, client, wants_upgrade, &mut count).await
         };
-        let (instance, response) = match response {
+
+        let (instance, response) = match result {
             Ok(response) => {
-                (response.body().in_flight.instance.clone(), self.relay_response(response, upgrade))
+                let instance = response.body().in_flight.instance.clone();
+                (instance, self.relay_response(response, upgrade))
             }
             Err(error) => {
                 let response = error.into_response();
-                // The gateway's other errors are about requests that belong to no service.
+                // Only server errors count as traffic of the agent. The gateway's other errors are
+                // about requests that belong to no service.
                 if response.status().is_server_error() {
                     count.finish(response.status().as_u16());
                 } else {
@@ -131,10 +138,23 @@ impl Gateway {
                 (agent.clone(), response)
             }
         };
+
         if let Some(span) = span {
             self.end_span(span, agent, &instance, response.status());
         }
         response
+    }
+
+    /// Returns the port at which the client of a request sees the pages of other agents.
+    fn port_of_agent_pages(&self, headers: &HeaderMap) -> Option<u16> {
+        // Under `NAME.localhost` and `NAME.local`, other agents have the port of this request.
+        if let Some(host) = host_of(headers)
+            && (agent_of(host).is_some() || strip_domain(host, ".local").is_some())
+        {
+            return port_of(host);
+        }
+
+        self.endpoint_port.get().copied()
     }
 
     /// Sends the request. An idempotent request is retried if its connection breaks, or its
@@ -152,11 +172,15 @@ impl Gateway {
         set_framing_headers(&mut parts, &body);
         let is_repeatable = parts.method.is_safe() && body.is_end_stream();
         let deadline = Instant::now() + CONNECT_TIMEOUT;
+
         // Only idempotent requests reuse an idle connection, since the server may close it at any
         // moment. Other requests still take it from the pool and close it, because single-threaded
         // servers accept one connection at a time.
-        let idle = self.take_idle_connection(agent);
-        let mut idle = idle.filter(|_| is_repeatable && !wants_upgrade);
+        let mut idle = self.take_idle_connection(agent);
+        if !is_repeatable || wants_upgrade {
+            idle = None;
+        }
+
         let mut attempts = 0;
         loop {
             attempts += 1;
@@ -164,33 +188,39 @@ impl Gateway {
                 Some(idle) => idle,
                 None => Box::pin(self.open_http(agent, wants_upgrade, deadline)).await?,
             };
+
+            // The first attempt takes the body. Only requests without a body are repeated (G1).
             let mut request = Request::new(mem::take(&mut body));
             *request.method_mut() = parts.method.clone();
             *request.uri_mut() = parts.uri.clone();
             *request.headers_mut() = parts.headers.clone();
             expect_early_response(&mut request, &self.tasks);
+
             let is_last_attempt = !is_repeatable || attempts == MAX_ATTEMPTS;
             let response = read_response_start(connection.sender.send_request(request), in_flight);
             // A node that loses its power or its cable does not close the connection, so the
             // request also watches the route.
             let detour = wait_for_detour_or_loss(self.rpc.routes(), agent, &connection.instance);
-            let response = tokio::select! {
+            let result = tokio::select! {
                 biased;
-                response = response => response,
+                result = response => result,
                 () = detour, if !is_last_attempt => continue,
             };
-            match response {
-                Err(error) if !is_last_attempt && !error.is_parse() => {}
-                response => {
-                    let status =
-                        response.as_ref().map_or(StatusCode::BAD_GATEWAY, hyper::Response::status);
-                    count.finish_in(&connection.meter, status.as_u16());
-                    let response = response?;
+
+            match result {
+                Ok(response) => {
+                    count.finish_in(&connection.meter, response.status().as_u16());
                     if !wants_upgrade {
                         self.connections.keep(connection);
                     }
                     return Ok(response);
                 }
+                Err(error) if is_last_attempt || error.is_parse() => {
+                    count.finish_in(&connection.meter, StatusCode::BAD_GATEWAY.as_u16());
+                    return Err(error.into());
+                }
+                // The connection broke, so the next attempt opens a new one.
+                Err(_) => {}
             }
         }
     }
@@ -208,6 +238,7 @@ impl Gateway {
             *response.version_mut() = Version::HTTP_11;
             return response.map(Body::new);
         }
+
         let server_upgrade = hyper::upgrade::on(&mut response);
         let (head, AgentResponseBody { in_flight, .. }) = response.into_parts();
         if let Some(client_upgrade) = client_upgrade
@@ -215,19 +246,19 @@ impl Gateway {
         {
             let gateway = self.clone();
             self.tasks.spawn(async move {
-                let instance = (in_flight.instance.clone(), route);
-                gateway
-                    .run_connection(&instance, relay_upgraded(client_upgrade, server_upgrade))
-                    .await;
+                let instance = Instance { name: in_flight.instance.clone(), route };
+                let relay = relay_upgraded(client_upgrade, server_upgrade);
+                gateway.run_connection(&instance, relay).await;
                 drop(in_flight);
             });
         }
+
         Response::from_parts(head, Body::empty())
     }
 
     /// Waits until the route to an instance is gone: its node is down, or the agent moved or ended.
-    pub(super) async fn wait_for_route_loss(&self, (name, route): &Instance) {
-        while self.rpc.routes().leads_to(name, *route) {
+    pub(super) async fn wait_for_route_loss(&self, instance: &Instance) {
+        while self.rpc.routes().leads_to(&instance.name, instance.route) {
             sleep(ROUTE_CHECK_INTERVAL).await;
         }
     }
@@ -244,10 +275,16 @@ impl Gateway {
     /// Takes a pooled connection to the least busy instance of `agent`, if there is one.
     fn take_idle_connection(&self, agent: &Name) -> Option<(HttpConnection, InFlight)> {
         let instance = self.instances(agent).into_iter().next()?;
-        let connection = self.connections.take(&instance).filter(|_| self.rpc.may_call())?;
-        Some((connection, self.connections.begin(&instance.0)))
+        let connection = self.connections.take(&instance)?;
+        // This node may have lost the right to call agents since it opened the connection.
+        if !self.rpc.may_call() {
+            return None;
+        }
+
+        Some((connection, self.connections.begin(&instance.name)))
     }
 
+    /// Opens an HTTP/1.1 connection to an instance of `agent`, and drives it in a new task.
     async fn open_http(
         &self,
         agent: &Name,
@@ -256,7 +293,9 @@ impl Gateway {
     ) -> Result<(HttpConnection, InFlight), GatewayError> {
         let NewConnection { tunnel, instance, in_flight } =
             self.connect(agent, AgentPort::Http, deadline).await?;
-        // Browsers accept such responses, and hyper writes them to the client in the standard form.
+
+        // Browsers accept slightly malformed headers, so the gateway does too. hyper writes them to
+        // the client in the standard form.
         let mut builder = http1::Builder::new();
         builder
             .allow_spaces_after_header_name_in_responses(true)
@@ -270,20 +309,26 @@ impl Gateway {
             // that left. After a graceful shutdown, the agent could keep writing without a reader.
             connection.without_shutdown().map(drop).boxed()
         };
+
         let gateway = self.clone();
         let target = instance.clone();
         self.tasks.spawn(async move { gateway.run_connection(&target, connection).await });
-        let meter = self.meters.meter(&instance.0);
+
+        let meter = self.meters.meter(&instance.name);
         Ok((HttpConnection { instance, opened: Instant::now(), sender, meter }, in_flight))
     }
 }
 
 /// Waits until an instance has had no route at two checks in a row.
-async fn wait_for_instance_loss(routes: &Routes, (name, route): &Instance) {
+async fn wait_for_instance_loss(routes: &Routes, instance: &Instance) {
     let mut missed_checks = 0;
     while missed_checks < 2 {
         sleep(LOSS_CHECK_INTERVAL).await;
-        missed_checks = if routes.leads_to(name, *route) { 0 } else { missed_checks + 1 };
+        if routes.leads_to(&instance.name, instance.route) {
+            missed_checks = 0;
+        } else {
+            missed_checks += 1;
+        }
     }
 }
 
@@ -328,6 +373,7 @@ impl GatewayError {
             }
             Self::Broken(_) => StatusCode::BAD_GATEWAY,
         };
+
         (status, format!("Covey: {self}.\n")).into_response()
     }
 }
@@ -365,7 +411,7 @@ mod tests {
             }
         };
 
-        let instance = (name.clone(), route);
+        let instance = Instance { name: name.clone(), route };
         tokio::join!(changes, wait_for_instance_loss(&routes, &instance));
 
         assert_eq!(start.elapsed().as_secs(), 40, "the agent had a route at the third check");

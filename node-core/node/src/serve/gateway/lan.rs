@@ -1,5 +1,8 @@
 //! Agents on the local network, for devices without Covey: at `http://NAME.local:4703`, and at the
 //! numbers of their ports. The node serves only in home networks.
+//!
+//! The driver passes each change of the agents' addresses or of the home networks to `LanServices`,
+//! which starts and stops the listeners and the mDNS announcements to match.
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
@@ -21,11 +24,15 @@ const BIND_INTERVAL: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct LanServices {
     gateway: Gateway,
+    /// Task that serves the LAN port; `None` outside of home networks.
     server: Option<Task>,
     /// Task for each agent and port that announces its `NAME.local`.
     announcers: BTreeMap<(Name, u16), Task>,
+    /// Listeners at the published numbers of HTTP ports, on loopback.
     published: TcpListeners,
+    /// Listeners at the published numbers of HTTP ports, for devices.
     lan_published: TcpListeners,
+    /// Listeners at TCP ports, for devices.
     lan_tcp: TcpListeners,
 }
 
@@ -41,10 +48,11 @@ impl LanServices {
         }
     }
 
-    /// Replaces the addresses to serve. Returns once the other ports of agents are closed.
+    /// Replaces the addresses to serve. Returns once all obsolete ports are closed.
     pub(crate) async fn set(&mut self, entrance: Entrance) {
         self.gateway.entrance.addresses.send_replace(entrance.clone());
         self.update();
+
         self.published.set(entrance.published).await;
         self.lan_published.set(entrance.lan_published).await;
         self.lan_tcp.set(entrance.lan_tcp).await;
@@ -62,21 +70,26 @@ impl LanServices {
         let is_at_home = !table.homes.borrow().is_empty();
         let entrance =
             if is_at_home { table.addresses.borrow().clone() } else { Entrance::default() };
+
         self.announcers.retain(|(agent, port), _| entrance.announced.get(agent) == Some(port));
         let supervisor = &self.gateway.supervisor;
         for (agent, port) in entrance.announced {
             self.announcers.entry((agent.clone(), port)).or_insert_with(|| {
                 let gateway = self.gateway.clone();
-                let announce = move || gateway.clone().announce(agent.clone(), port);
-                Task::spawn(supervisor.supervise("LAN name", announce))
+                Task::spawn(
+                    supervisor.supervise("LAN name", move || {
+                        gateway.clone().announce(agent.clone(), port)
+                    }),
+                )
             });
         }
+
         if !is_at_home {
             self.server = None;
         } else if self.server.is_none() {
             let gateway = self.gateway.clone();
-            let serve = move || gateway.clone().serve_lan();
-            self.server = Some(Task::spawn(supervisor.supervise("LAN server", serve)));
+            let server = supervisor.supervise("LAN server", move || gateway.clone().serve_lan());
+            self.server = Some(Task::spawn(server));
         }
     }
 }
@@ -97,15 +110,18 @@ impl Gateway {
         }
     }
 
+    /// Waits until the LAN port is needed or, if `is_needed` is `false`, until it no longer is.
     async fn wait_for_need_of_lan_port(&self, is_needed: bool) {
         let mut addresses = self.entrance.addresses.subscribe();
         let mut serves_models = self.models.keys().serves_devices();
+
         loop {
             let has_agents = !addresses.borrow_and_update().web.is_empty();
             let has_keys = *serves_models.borrow_and_update();
             if (has_agents || has_keys) == is_needed {
                 return;
             }
+
             // This gateway owns both senders, so neither channel closes.
             tokio::select! {
                 _ = addresses.changed() => {}
@@ -114,25 +130,30 @@ impl Gateway {
         }
     }
 
+    /// Binds the LAN port once it is free, and serves devices until the future is dropped.
     async fn listen_at_lan_port(&self) {
         let listener = loop {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {
                 Ok(listener) => break listener,
                 Err(error) => {
-                    let agent = self.entrance.addresses.borrow().web.first().cloned();
-                    let _blocked = agent.or_else(|| Name::new("models").ok()).map(|agent| {
-                        let (number, cause) = (Port::LAN, error.kind());
+                    // The port is listed as blocked during the pause. If no agent uses the port, it
+                    // is needed for the models.
+                    let first_agent = self.entrance.addresses.borrow().web.first().cloned();
+                    let affected = first_agent.or_else(|| Name::new("models").ok());
+                    let _blocked = affected.map(|agent| {
                         self.blocked_ports.add(BlockedPort {
-                            number,
+                            number: Port::LAN,
                             agent,
-                            cause,
+                            cause: error.kind(),
                             is_on_lan: true,
                         })
                     });
+
                     sleep(BIND_INTERVAL).await;
                 }
             }
         };
+
         let audience = Audience::Lan(self.entrance.clone());
         self.serve_audience(AudienceListener { listener, audience }).await;
     }

@@ -1,6 +1,6 @@
 //! Listener at the number of an agent's port, for the devices on the local network.
 //!
-//! It binds each address of the machine by itself. A socket for all addresses would collide with
+//! It binds each address of the machine separately. A socket for all addresses would collide with
 //! the agent, or with the node, which listens at the same number on loopback.
 
 use std::{
@@ -26,8 +26,8 @@ use super::{
     loopback::{BACKLOG, bound_socket},
 };
 
-/// Interval at which the listener follows the addresses of the machine. A VPN comes up without any
-/// event for the node, and a person who tries it waits that long.
+/// Interval at which the listener checks the addresses of the machine. The node gets no event when
+/// a VPN comes up, so a person on that VPN waits up to this long.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Listener that accepts only admitted devices.
@@ -40,6 +40,7 @@ pub(super) struct LanListener {
     refresh_at: Instant,
     /// Refreshes in a row at which an address could not be bound.
     failures: u32,
+    /// Keeps the port listed as blocked while binding fails.
     blocked: Option<BlockedEntry>,
 }
 
@@ -52,42 +53,72 @@ impl LanListener {
 
     /// Listens at exactly the addresses at which devices may be admitted.
     fn refresh(&mut self) {
+        match self.bind_addresses() {
+            Err(cause) if !self.agent_may_hold_port() => self.record_failure(cause),
+            _ => {
+                self.failures = 0;
+                self.blocked = None;
+            }
+        }
+
+        let is_retrying = (1..FAILURES_BEFORE_PROBLEM).contains(&self.failures);
+        let interval = if is_retrying { BIND_INTERVAL } else { REFRESH_INTERVAL };
+        self.refresh_at = Instant::now() + interval;
+    }
+
+    /// Closes the sockets of obsolete addresses, and tries to bind all missing addresses. Returns
+    /// the last error, if any.
+    fn bind_addresses(&mut self) -> Result<(), io::ErrorKind> {
         let mut ips = self.gateway.entrance.local_ips();
-        // Those addresses have their own listeners.
+        // The gateway addresses of container networks have their own listeners.
         let networks = self.gateway.host.container_networks().borrow().clone();
         ips.retain(|ip| networks.values().all(|network| *ip != network.gateway));
         self.sockets.retain(|ip, _| ips.contains(ip));
-        let mut cause = None;
+
+        let mut result = Ok(());
         for ip in ips {
-            if let Entry::Vacant(entry) = self.sockets.entry(ip) {
-                let socket = bound_socket((ip, self.number).into());
-                match socket.and_then(|socket| socket.listen(BACKLOG)) {
-                    Ok(listener) => {
-                        entry.insert(listener);
-                    }
-                    Err(error) => cause = Some(error.kind()),
+            let Entry::Vacant(entry) = self.sockets.entry(ip) else { continue };
+
+            let socket = bound_socket((ip, self.number).into());
+            match socket.and_then(|socket| socket.listen(BACKLOG)) {
+                Ok(listener) => {
+                    entry.insert(listener);
                 }
+                Err(error) => result = Err(error.kind()),
             }
         }
-        // A program that listens at all addresses serves the devices itself.
+
+        result
+    }
+
+    /// Whether the agent itself may have bound the port. A program that listens at all addresses
+    /// serves the devices directly, so a failure to bind is no problem.
+    fn agent_may_hold_port(&self) -> bool {
         let own_id = self.gateway.net.node();
         let instances = self.gateway.instances(&self.agent);
-        let runs_here = instances.iter().any(|(_, route)| route.node == own_id);
+        let runs_here = instances.iter().any(|instance| instance.route.node == own_id);
         let is_tcp = self.gateway.entrance.addresses.borrow().lan_tcp.contains_key(&self.number);
-        let cause = cause.filter(|_| !(runs_here && is_tcp));
-        self.failures = if cause.is_some() { self.failures.saturating_add(1) } else { 0 };
-        match cause {
-            None => self.blocked = None,
-            Some(cause) if self.failures == FAILURES_BEFORE_PROBLEM => {
-                let agent = self.agent.clone();
-                let port = BlockedPort { number: self.number, agent, cause, is_on_lan: true };
-                self.blocked = Some(self.gateway.blocked_ports.add(port));
-            }
-            Some(_) => {}
+
+        runs_here && is_tcp
+    }
+
+    /// Counts a failure to bind, and lists the port as blocked once the failures persist.
+    fn record_failure(&mut self, cause: io::ErrorKind) {
+        self.failures = self.failures.saturating_add(1);
+
+        if self.failures == FAILURES_BEFORE_PROBLEM {
+            let agent = self.agent.clone();
+            let port = BlockedPort { number: self.number, agent, cause, is_on_lan: true };
+            self.blocked = Some(self.gateway.blocked_ports.add(port));
         }
-        let is_retrying = (1..FAILURES_BEFORE_PROBLEM).contains(&self.failures);
-        self.refresh_at =
-            Instant::now() + if is_retrying { BIND_INTERVAL } else { REFRESH_INTERVAL };
+    }
+
+    /// Whether the device at `peer` may use the agent.
+    fn admits(&self, client: &TcpStream, peer: IpAddr) -> bool {
+        let Ok(local_addr) = client.local_addr() else { return false };
+
+        let entrance = &self.gateway.entrance;
+        entrance.admits(local_addr.ip(), peer) && !entrance.would_disguise(peer, &self.agent)
     }
 }
 
@@ -100,17 +131,18 @@ impl Listener for LanListener {
             if Instant::now() >= self.refresh_at {
                 self.refresh();
             }
+
             let next_client = poll_fn(|context| {
-                let mut polls = self.sockets.values().map(|socket| socket.poll_accept(context));
-                polls.find(Poll::is_ready).unwrap_or(Poll::Pending)
+                self.sockets
+                    .values()
+                    .map(|socket| socket.poll_accept(context))
+                    .find(Poll::is_ready)
+                    .unwrap_or(Poll::Pending)
             });
+
             match timeout_at(self.refresh_at, next_client).await {
                 Ok(Ok((client, peer))) => {
-                    if let Ok(local_addr) = client.local_addr()
-                        && self.gateway.entrance.admits(local_addr.ip(), peer.ip())
-                        && !self.gateway.entrance.would_disguise(peer.ip(), &self.agent)
-                        && set_options(&client).is_ok()
-                    {
+                    if self.admits(&client, peer.ip()) && set_options(&client).is_ok() {
                         return (client, peer);
                     }
                 }

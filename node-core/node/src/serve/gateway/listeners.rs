@@ -1,5 +1,9 @@
 //! Listeners at the port numbers of agents: on loopback, in the container network for containers,
 //! and in the local network for devices.
+//!
+//! These listeners make a port reachable at the same number on every member, wherever its agent
+//! runs. Each port has a task that accepts clients and relays them to the agent. A port that this
+//! node cannot bind is listed in `BlockedPorts`, so that a person learns of the problem.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -33,8 +37,8 @@ use super::{
 
 /// Interval between attempts to listen at a port that is in use.
 pub(super) const BIND_INTERVAL: Duration = Duration::from_millis(200);
-/// Number of failed attempts before a problem, which take 5 s. The killed processes of an agent that
-/// ran on this node close their sockets shortly after the agent ends.
+/// Number of failed attempts, 5 s in all, after which a port is reported as blocked. The delay lets
+/// the killed processes of an agent that ran on this node close their sockets.
 pub(super) const FAILURES_BEFORE_PROBLEM: u32 = 25;
 
 /// Limit on concurrent clients, equal to the limit on tunnels. Further clients wait in the listen
@@ -62,19 +66,26 @@ pub(crate) struct BlockedPort {
     pub(crate) number: u16,
     pub(crate) agent: Name,
     pub(crate) cause: ErrorKind,
-    /// `true` for the port in the local network, `false` for that on loopback.
+    /// Whether the port is blocked in the local network, rather than on loopback.
     pub(crate) is_on_lan: bool,
 }
 
-/// Blocked ports of this node, by number and `is_on_lan`; cheap to clone.
+/// Blocked ports of this node; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct BlockedPorts(Arc<Mutex<BTreeMap<(u16, bool), BlockedPort>>>);
+pub(crate) struct BlockedPorts(Arc<Mutex<BTreeMap<BlockedPortKey, BlockedPort>>>);
+
+/// Identity of a blocked port. One number can be blocked both on loopback and in the local network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct BlockedPortKey {
+    number: u16,
+    is_on_lan: bool,
+}
 
 /// Guard that removes a port from the blocked ports when the attempts to listen end.
 #[derive(Debug)]
 pub(super) struct BlockedEntry {
     ports: BlockedPorts,
-    key: (u16, bool),
+    key: BlockedPortKey,
 }
 
 /// Open ports, each for an agent.
@@ -82,8 +93,15 @@ pub(super) struct BlockedEntry {
 pub(crate) struct TcpListeners {
     gateway: Gateway,
     clients: PortClients,
-    /// Agent and listener task of each open port.
-    open: BTreeMap<u16, (Name, Task)>,
+    /// Listeners by their port number.
+    open: BTreeMap<u16, PortListener>,
+}
+
+/// Task that listens at one port of an agent.
+#[derive(Debug)]
+struct PortListener {
+    agent: Name,
+    task: Task,
 }
 
 impl TcpListeners {
@@ -94,23 +112,27 @@ impl TcpListeners {
     /// Listens at exactly these ports. Returns once all other ports are closed, so that a program
     /// can bind them. Accepted connections stay open.
     pub(crate) async fn set(&mut self, ports: BTreeMap<u16, Name>) {
-        let obsolete_listeners =
-            self.open.extract_if(.., |port, (agent, _)| ports.get(port) != Some(&*agent));
-        for (_, (_, task)) in obsolete_listeners.collect::<Vec<_>>() {
+        let obsolete_tasks: Vec<Task> = self
+            .open
+            .extract_if(.., |number, listener| ports.get(number) != Some(&listener.agent))
+            .map(|(_, listener)| listener.task)
+            .collect();
+        for task in obsolete_tasks {
             task.abort();
             // Waits until the task has dropped its socket. The result only reports the abort.
-            drop(task.await);
+            let _ = task.await;
         }
+
         for (number, agent) in ports {
-            if let Entry::Vacant(entry) = self.open.entry(number) {
-                let gateway = self.gateway.clone();
-                let clients = self.clients;
-                let target = agent.clone();
-                let listen =
-                    move || gateway.clone().listen_unless_needed(clients, number, target.clone());
-                let task = Task::spawn(self.gateway.supervisor.supervise("TCP listener", listen));
-                entry.insert((agent, task));
-            }
+            let Entry::Vacant(entry) = self.open.entry(number) else { continue };
+
+            let gateway = self.gateway.clone();
+            let clients = self.clients;
+            let target = agent.clone();
+            let task = Task::spawn(self.gateway.supervisor.supervise("TCP listener", move || {
+                gateway.clone().listen_unless_needed(clients, number, target.clone())
+            }));
+            entry.insert(PortListener { agent, task });
         }
     }
 }
@@ -127,7 +149,7 @@ impl Gateway {
             PortClients::Devices => self.accept_devices(number, agent).await,
             PortClients::HttpPrograms => {
                 let listener = self.blocked_ports.bind(number, &agent).await;
-                // Fails if the client has disconnected already.
+                // Setting the option fails only if the client has disconnected already.
                 let listener = listener.tap_io(|client| drop(client.set_nodelay(true)));
                 self.serve_published(listener, ClientLimits::LOOPBACK, agent, is_local).await;
             }
@@ -150,9 +172,11 @@ impl Gateway {
             let (client, peer) = Listener::accept(&mut listener).await;
             // The semaphore is never closed.
             let Ok(permit) = CLIENT_PERMITS.acquire().await else { return };
+
             // Without `TCP_NODELAY`, small messages wait for an acknowledgement. The call fails if
             // the client has disconnected already.
-            let _result = client.set_nodelay(true);
+            let _ = client.set_nodelay(true);
+
             let connection =
                 self.clone().serve_client(client, peer, clients, agent.clone(), number);
             self.tasks.spawn(async move {
@@ -162,21 +186,22 @@ impl Gateway {
         }
     }
 
-    /// Connects admitted devices to the TCP port `number` of an agent. They have places of their
-    /// own, so that no stranger takes those of the programs.
+    /// Connects admitted devices to the TCP port `number` of an agent. Devices have a separate
+    /// limit on connections, so that a stranger cannot lock out the programs of this computer.
     async fn accept_devices(&self, number: u16, agent: Name) {
         let mut listener = LanListener::new(self.clone(), number, agent.clone());
         let places = ClientPlaces::new(ClientLimits::LAN, self.entrance.proxies());
+
         loop {
             let (client, peer) = places.accept(&mut listener).await;
-            let clients = PortClients::Devices;
-            self.tasks.spawn(self.clone().serve_client(
+            let connection = self.clone().serve_client(
                 client,
                 peer,
-                clients,
+                PortClients::Devices,
                 agent.clone(),
                 number,
-            ));
+            );
+            self.tasks.spawn(connection);
         }
     }
 
@@ -192,24 +217,24 @@ impl Gateway {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let replica = self.replica_for(&agent, Downstream::new(peer.ip()).address.as_bytes());
         let target = replica.as_ref().unwrap_or(&agent);
-        match self.connect(target, AgentPort::Tcp(port), deadline).await {
-            Ok(mut connection) => {
-                let tunnel = &mut connection.tunnel;
-                let relay = async {
-                    // Browsers do not reach the listeners for containers.
-                    if matches!(clients, PortClients::Containers)
-                        || self
-                            .pass_opening(&mut client, clients, tunnel, &agent, port)
-                            .await
-                            .is_ok()
-                    {
-                        relay_bytes(&mut client, tunnel).await;
-                    }
-                };
-                self.run_connection(&connection.instance, relay).await;
+        let mut connection = match self.connect(target, AgentPort::Tcp(port), deadline).await {
+            Ok(connection) => connection,
+            Err(error) => {
+                tracing::debug!(%agent, port, %error, "client is disconnected");
+                return;
             }
-            Err(error) => tracing::debug!(%agent, port, %error, "client is disconnected"),
-        }
+        };
+
+        let tunnel = &mut connection.tunnel;
+        let relay = async {
+            // Browsers do not reach the listeners for containers, so these need no check.
+            let is_admitted = matches!(clients, PortClients::Containers)
+                || self.pass_opening(&mut client, clients, tunnel, &agent, port).await.is_ok();
+            if is_admitted {
+                relay_bytes(&mut client, tunnel).await;
+            }
+        };
+        self.run_connection(&connection.instance, relay).await;
     }
 
     /// Passes the first bytes of a client on to the agent. Fails if they are the request of a
@@ -225,6 +250,7 @@ impl Gateway {
         let is_device = matches!(clients, PortClients::Devices);
         let is_own_host: fn(&str) -> bool = if is_device { is_private_host } else { is_local };
         let (bytes, opening) = read_opening(client, tunnel, is_own_host).await?;
+
         let is_admitted = match opening {
             Opening::Harmless => true,
             Opening::ForeignPage(headers) => {
@@ -239,6 +265,7 @@ impl Gateway {
             tunnel.write_all(&bytes).await?;
             return tunnel.flush().await;
         }
+
         let response =
             format!("HTTP/1.1 403 Forbidden\r\nConnection: close\r\n\r\n{FOREIGN_PAGE_TEXT}");
         client.write_all(response.as_bytes()).await?;
@@ -256,7 +283,8 @@ impl BlockedPorts {
     pub(super) fn add(&self, port: BlockedPort) -> BlockedEntry {
         let BlockedPort { number, agent, cause, is_on_lan } = &port;
         tracing::warn!(%agent, number, %cause, is_on_lan, "port of an agent is not available here");
-        let key = (*number, *is_on_lan);
+
+        let key = BlockedPortKey { number: *number, is_on_lan: *is_on_lan };
         self.0.lock().insert(key, port);
         BlockedEntry { ports: self.clone(), key }
     }
@@ -264,17 +292,25 @@ impl BlockedPorts {
     /// Listens at the port `number` of both loopback addresses, once both are free. With only one
     /// of them, some clients of the other program would reach the agent instead.
     async fn bind(&self, number: u16, agent: &Name) -> LoopbackListener {
-        let mut entry = None;
+        // Once set, this guard keeps the port listed until the function ends.
+        let mut blocked = None;
         let mut failures = 0_u32;
+
         loop {
             match LoopbackListener::bind((Ipv4Addr::LOCALHOST, number).into()) {
                 Ok(listener) => return listener,
                 Err(error) if failures == FAILURES_BEFORE_PROBLEM => {
-                    let (agent, cause) = (agent.clone(), error.kind());
-                    entry.replace(self.add(BlockedPort { number, agent, cause, is_on_lan: false }));
+                    let port = BlockedPort {
+                        number,
+                        agent: agent.clone(),
+                        cause: error.kind(),
+                        is_on_lan: false,
+                    };
+                    blocked.replace(self.add(port));
                 }
                 Err(_) => {}
             }
+
             failures = failures.saturating_add(1);
             sleep(BIND_INTERVAL).await;
         }

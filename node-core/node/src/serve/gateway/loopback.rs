@@ -27,8 +27,9 @@ impl LoopbackListener {
     ///
     /// # Errors
     ///
-    /// If either address is in use, listens at neither, not even for a moment.
+    /// Fails if either address is in use. It then listens at neither, not even for a moment.
     pub fn bind(address: SocketAddr) -> io::Result<Self> {
+        // With port 0, the system picks a port that may be free on the first address only.
         let mut retries = if address.port() == 0 { FREE_PORT_ATTEMPTS } else { 0 };
         loop {
             match Self::bind_once(address) {
@@ -42,15 +43,19 @@ impl LoopbackListener {
 
     fn bind_once(address: SocketAddr) -> io::Result<Self> {
         let primary = bound_socket(address)?;
-        let ip: IpAddr = match address.ip() {
+
+        let other_ip: IpAddr = match address.ip() {
             IpAddr::V4(_) => Ipv6Addr::LOCALHOST.into(),
             IpAddr::V6(_) => Ipv4Addr::LOCALHOST.into(),
         };
-        let secondary = match bound_socket((ip, primary.local_addr()?.port()).into()) {
+        let port = primary.local_addr()?.port();
+        let secondary = match bound_socket((other_ip, port).into()) {
+            Ok(socket) => Some(socket.listen(BACKLOG)?),
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => return Err(error),
-            secondary => secondary.ok(),
+            // The computer may lack the other IP version.
+            Err(_) => None,
         };
-        let secondary = secondary.map(|socket| socket.listen(BACKLOG)).transpose()?;
+
         Ok(Self { primary: primary.listen(BACKLOG)?, secondary })
     }
 }
@@ -72,6 +77,7 @@ impl Listener for LoopbackListener {
         let Some(secondary) = &mut self.secondary else {
             return Listener::accept(&mut self.primary).await;
         };
+
         tokio::select! {
             client = Listener::accept(&mut self.primary) => client,
             client = Listener::accept(secondary) => client,

@@ -1,4 +1,7 @@
 //! Connections to the MCP servers of agents, through the node that runs each agent.
+//!
+//! A connection carries JSON-RPC messages, one per line. It looks the same whether the server
+//! listens at a port or uses its standard streams.
 
 use std::time::Duration;
 
@@ -29,12 +32,13 @@ pub(crate) struct McpConnection {
 }
 
 impl Gateway {
-    /// Connects to the MCP server of an agent, or of its least busy replica. Waits for a server that is
-    /// moving or restarting.
+    /// Connects to the MCP server of an agent, or of its least busy replica. Waits for a server
+    /// that is moving or restarting.
     pub(crate) async fn connect_mcp(&self, agent: &Name) -> Result<McpConnection, ConnectError> {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
         let connection = self.connect(agent, AgentPort::Mcp, deadline).await?;
         let NewConnection { tunnel, instance, in_flight } = connection;
+
         let stream = BufReader::new(tunnel);
         Ok(McpConnection { gateway: self.clone(), stream, instance, _in_flight: in_flight })
     }
@@ -54,6 +58,7 @@ impl McpConnection {
         let Self { gateway, stream, instance, .. } = self;
         let mut stream = stream.take(MAX_LINE_LEN);
         let mut line = Vec::new();
+
         // A node that loses its power does not close the connection, so the route is watched too.
         let route_loss = async {
             gateway.wait_for_route_loss(instance).await;
@@ -63,7 +68,12 @@ impl McpConnection {
             read = stream.read_until(b'\n', &mut line) => read.ok()?,
             () = route_loss => return None,
         };
+
+        // The newline is missing if the connection closed, or if the line is too long.
         let is_complete = length > 0 && line.pop() == Some(b'\n');
-        String::from_utf8(line).ok().filter(|_| is_complete)
+        if !is_complete {
+            return None;
+        }
+        String::from_utf8(line).ok()
     }
 }

@@ -1,4 +1,4 @@
-//! Admission of clients to the models: by the place of a client, its page, and its key.
+//! Admission of clients to the models, by where a client is, which page it runs, and its key.
 //!
 //! Programs on this computer need no key, but websites must not act as such programs. A device on
 //! the local network needs a key, which no website has; its origin therefore does not matter.
@@ -32,7 +32,8 @@ use crate::serve::models::{ApiDialect, ModelError, hash_of_secret, presented_sec
 /// Names by which containers reach the loopback of their host, with Docker Desktop and rootless
 /// Podman. Public DNS does not delegate `internal`, so no website can have them.
 const ENGINE_HOSTS: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
-/// Time for the body of a refused request, in which a wireless network carries tens of megabytes.
+/// Time for which the body of a refused request is read. A wireless network carries tens of
+/// megabytes in this time.
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Place from which a client sends its requests.
@@ -46,8 +47,12 @@ pub(crate) enum ClientSource {
 
 /// Returns `true` for a request to the models that arrived at loopback.
 pub(crate) fn is_local_model_request(request: &Request) -> bool {
-    let is_ours = |host: &str| is_loopback(host) || ENGINE_HOSTS.contains(&without_port(host));
-    is_model_request(request) && host_of(request.headers()).is_some_and(is_ours)
+    if !is_model_request(request) {
+        return false;
+    }
+
+    host_of(request.headers())
+        .is_some_and(|host| is_loopback(host) || ENGINE_HOSTS.contains(&without_port(host)))
 }
 
 /// Returns `true` for a request in one of the APIs for models.
@@ -75,11 +80,12 @@ impl Gateway {
         let origin = self.admitted_origin(request.headers(), source);
         let is_preflight = origin.is_some() && request.method() == Method::OPTIONS;
         if origin.is_some() {
-            // Without these headers, the request counts as that of a program.
+            // Without these headers, `serve_models` does not refuse the page as a foreign one.
             for name in [header::ORIGIN, header::REFERER, FETCH_SITE] {
                 request.headers_mut().remove(name);
             }
         }
+
         let mut response = if is_preflight {
             answer_preflight(request.headers())
         } else {
@@ -98,6 +104,7 @@ impl Gateway {
                 Err(error) => refuse(request, &error).await,
             }
         };
+
         if let Some(origin) = origin {
             permit(response.headers_mut(), origin);
         }
@@ -106,26 +113,32 @@ impl Gateway {
 
     /// Returns the addresses at which devices reach the models without TLS.
     pub(crate) fn model_addresses(&self) -> Vec<String> {
-        let ips = self.entrance.local_ips().into_iter();
-        ips.map(|ip| format!("http://{ip}:{}", Port::LAN)).collect()
+        self.entrance
+            .local_ips()
+            .into_iter()
+            .map(|ip| format!("http://{ip}:{}", Port::LAN))
+            .collect()
     }
 
     /// Returns the origin of a request if its page may use the models.
     fn admitted_origin(&self, headers: &HeaderMap, source: ClientSource) -> Option<HeaderValue> {
         let origin = headers.get(header::ORIGIN)?;
-        let is_listed = || {
-            let values = self.entrance.settings.values();
-            let port = host_of(headers).and_then(port_of);
-            is_from_listed_origin(headers, values.model_origins.as_slice(), port)
-        };
         let is_admitted = source == ClientSource::Lan
             || origin.to_str().is_ok_and(is_local_origin)
-            || is_listed();
-        is_admitted.then(|| origin.clone())
+            || self.is_listed_for_models(headers);
+
+        if is_admitted { Some(origin.clone()) } else { None }
     }
 
-    /// Returns the key of a request; `None` for a client of this computer that shows none. A key
-    /// without tokens still lists the models, since clients take a refusal there for a wrong key.
+    /// Whether the settings list the page that sent a request among the origins for models.
+    fn is_listed_for_models(&self, headers: &HeaderMap) -> bool {
+        let values = self.entrance.settings.values();
+        let port = host_of(headers).and_then(port_of);
+        is_from_listed_origin(headers, values.model_origins.as_slice(), port)
+    }
+
+    /// Returns the valid key of a request; `None` for a client of this computer that presents none.
+    /// `is_spending` tells whether the request may use tokens.
     async fn key_of(
         &self,
         headers: &HeaderMap,
@@ -135,18 +148,26 @@ impl Gateway {
         let Some(secret) = presented_secret(headers) else {
             return if source == ClientSource::Lan { Err(ModelError::NoKey) } else { Ok(None) };
         };
-        // The duration of the comparison can reveal only a hash.
+
         let hash = hash_of_secret(secret);
-        let state = self.requests.read(move |node| node.model_key(ModelKeyId::of(&hash), today()));
-        let state = state.await.map_err(|_| ModelError::Stopping)?;
-        let state = state.filter(|state| state.key.hash == hash && !state.is_void);
-        let state = state.ok_or(ModelError::InvalidKey)?;
-        match state.exhausted_budget().filter(|_| is_spending) {
-            Some(budget) => {
-                Err(ModelError::KeyUsedUp { key: state.key.name, period: budget.period })
-            }
-            None => Ok(Some(state.key)),
+        let stored = self
+            .requests
+            .read(move |node| node.model_key(ModelKeyId::of(&hash), today()))
+            .await
+            .map_err(|_| ModelError::Stopping)?;
+        // The comparison need not take constant time, because its timing reveals only a hash.
+        let state = match stored {
+            Some(state) if state.key.hash == hash && !state.is_void => state,
+            _ => return Err(ModelError::InvalidKey),
+        };
+
+        // A key that has used up its budget may still list the models, because clients take a
+        // refusal of the list for a wrong key.
+        if is_spending && let Some(budget) = state.exhausted_budget() {
+            return Err(ModelError::KeyUsedUp { key: state.key.name, period: budget.period });
         }
+
+        Ok(Some(state.key))
     }
 }
 
@@ -154,9 +175,12 @@ impl Gateway {
 /// still writing when the connection closes would miss the response.
 async fn refuse(request: Request, error: &ModelError) -> Response {
     let dialect = ApiDialect::of(request.uri().path());
+
     let mut chunks = Limited::new(request.into_body(), MAX_BODY_LEN).into_data_stream();
     let discard = async { while let Some(Ok(_)) = chunks.next().await {} };
-    let _is_late = timeout(DISCARD_TIMEOUT, discard).await.is_err();
+    // The refusal is sent even if the body takes too long.
+    let _ = timeout(DISCARD_TIMEOUT, discard).await;
+
     dialect.respond(error)
 }
 

@@ -1,4 +1,5 @@
-//! Filter in front of a model server, which passes the use of its models and refuses its management.
+//! Filter in front of a model server. It passes the requests that use a model, and refuses requests
+//! that would manage the server, such as the deletion of a model (G5).
 //!
 //! The filter runs on the node of the server, behind the tunnels, so no address and no member
 //! bypasses the filter. A connection carries a single request and is never upgraded: the server
@@ -45,10 +46,12 @@ pub(super) fn filtered(
 }
 
 /// Serves the request of a client. The connection to the server closes when the client leaves, and
-/// the connection to the client breaks when that to the server does.
+/// the connection to the client breaks when the server fails.
 async fn serve(client_stream: DuplexStream, model_server: impl AsyncRead + AsyncWrite + Unpin) {
     let handshake = client::conn::http1::handshake::<_, Body>(TokioIo::new(model_server));
     let Ok((sender, upstream)) = handshake.await else { return };
+
+    // The service is an `Fn`, but sending needs mutable access.
     let sender = Mutex::new(sender);
     let service = service_fn(move |request: Request<Incoming>| {
         let outcome = check(request).map(|request| sender.lock().send_request(request));
@@ -62,9 +65,11 @@ async fn serve(client_stream: DuplexStream, model_server: impl AsyncRead + Async
     let downstream = server::conn::http1::Builder::new()
         .keep_alive(false)
         .serve_connection(TokioIo::new(client_stream), service);
+
     let upstream = async {
-        // An error reaches the client through the response or its body.
-        drop(upstream.without_shutdown().await);
+        // An error reaches the client through the response or its body. Only `downstream` ends the
+        // exchange, so that the client still gets the rest of the response.
+        let _ = upstream.without_shutdown().await;
         pending::<()>().await;
     };
     tokio::select! {
@@ -81,17 +86,20 @@ struct RefusedRequest {
 }
 
 impl RefusedRequest {
+    /// Discards the body of the request, and returns the refusal.
     async fn respond(self) -> Response {
-        drop(to_bytes(self.body, MAX_REFUSED_LEN).await);
+        let _ = to_bytes(self.body, MAX_REFUSED_LEN).await;
+
         let error = ModelError::NotShared { request: self.line };
         (error.status(), Json(error.body())).into_response()
     }
 }
 
-/// Returns the request for the server, if the request only uses the server.
+/// Rewrites a request for the server, or refuses it if it does more than use a model.
 fn check(request: Request<Incoming>) -> Result<Request, RefusedRequest> {
     let (mut parts, body) = request.into_parts();
     let body = Body::new(body);
+
     // Some servers ignore the body of a GET request, and would read that body as the next request.
     let has_stray_body = parts.method != Method::POST && !body.is_end_stream();
     if has_stray_body || !is_use(parts.method.as_str(), parts.uri.path()) {
@@ -100,15 +108,20 @@ fn check(request: Request<Incoming>) -> Result<Request, RefusedRequest> {
             body,
         });
     }
+
+    // The server gets only the path and the query of an absolute URI.
     let target = mem::take(&mut parts.uri).into_parts().path_and_query;
     parts.uri = target.map(Uri::from).unwrap_or_default();
+
     remove_hop_by_hop(&mut parts.headers);
     for name in OVERRIDE_HEADERS {
         parts.headers.remove(name);
     }
+
     // The framing is derived from the body, so the server and the filter agree on its end.
     parts.headers.remove(header::CONTENT_LENGTH);
     set_framing_headers(&mut parts, &body);
+
     parts.headers.insert(header::CONNECTION, HeaderValue::from_static("close"));
     parts.version = Version::HTTP_11;
     Ok(Request::from_parts(parts, body))

@@ -129,6 +129,7 @@ impl Gateway {
         result.unwrap_or_else(|error| dialect.respond(&error))
     }
 
+    /// Answers requests for lists itself, and forwards all requests that run a model.
     async fn try_serve_models(
         &self,
         request: Request,
@@ -140,6 +141,7 @@ impl Gateway {
         if !self.rpc.may_call() {
             return Err(ModelError::Observer);
         }
+
         let (mut parts, body) = request.into_parts();
         let path = parts.uri.path();
         if ollama::is_about_server(path, &parts.headers) {
@@ -151,40 +153,38 @@ impl Gateway {
         if parts.method != Method::POST || !runs_model(path) {
             return Err(ModelError::UnknownPath { path: path.to_owned() });
         }
+
         // The memory permit is held until the response begins.
         let (body, _permit) = read_body(body).await?;
         let body = ollama::with_model_field(path, &body).unwrap_or(body);
-        let query = if body.len() <= MAX_INLINE_PARSE_LEN {
-            ModelQuery::read(&body)
-        } else {
-            let body = body.clone();
-            compute(move || ModelQuery::read(&body)).await
-        };
-        let mut query = query.ok_or(ModelError::NoModel)?;
+        let mut query = read_query(&body).await.ok_or(ModelError::NoModel)?;
         query.needs_ollama = ApiDialect::of(path) == ApiDialect::Ollama;
         query.spread = parts.extensions.remove();
-        prepare(&mut parts, client, false);
-        for name in STRIPPED_HEADERS {
-            parts.headers.remove(name);
-        }
-        // Ollama refuses most host names. The name that the client used stays in `X-Forwarded-Host`.
-        parts.headers.insert(header::HOST, HeaderValue::from_static("localhost"));
+        prepare_for_server(&mut parts, client);
+
         let mut count = self.meters.begin(None);
         let result = self.send_to_model(&query, &parts, &body, &mut count).await;
-        count.finish(result.as_ref().map_or_else(ModelError::status, Response::status).as_u16());
+        let status = match &result {
+            Ok(response) => response.status(),
+            Err(error) => error.status(),
+        };
+        count.finish(status.as_u16());
+
         result
     }
 
-    /// Returns the list of the reachable models, or the one that the path names.
+    /// Returns the list of the reachable models, or the single model that the path names.
     fn list_models(&self, path: &str) -> Result<Value, ModelError> {
         let Some(path_suffix) = path.strip_prefix("/v1/models") else {
             return Err(ModelError::UnknownPath { path: path.to_owned() });
         };
+
         let mut models = self.models.entries(|agent| self.rpc.routes().get(agent).is_some());
         if matches!(path_suffix, "" | "/") {
             let entries: Vec<Value> = models.into_values().collect();
             return Ok(json!({ "object": "list", "data": entries }));
         }
+
         // Clients encode the slashes of an id.
         let id = percent_decode_str(path_suffix.trim_start_matches('/')).decode_utf8_lossy();
         models.remove(&*id).ok_or_else(|| ModelError::UnknownModel { model: id.into_owned() })
@@ -202,14 +202,19 @@ impl Gateway {
         let program = client_program(&parts.headers);
         let may_repeat = is_repeatable(parts.uri.path());
         let deadline = Instant::now() + QUEUE_TIMEOUT;
+
         let mut lost_count = 0;
+        // Servers that have responded with an error, and are not asked again.
         let mut failed_agents = BTreeSet::<Name>::new();
+        // Response that the client gets if no server succeeds.
         let mut last_refusal = None;
         let mut is_waking = false;
+
         loop {
             let mut agents = self.available_servers(query, &mut is_waking).await?;
             self.drop_reserved(&mut agents, &query.model, parts).await?;
             agents.retain(|agent| !failed_agents.contains(agent));
+
             for agent in &agents {
                 count.assign(Some(agent.clone()));
                 let Some(route) = self.rpc.routes().get(agent) else { continue };
@@ -218,7 +223,10 @@ impl Gateway {
                 } else {
                     self.models.begin(agent, &query.model, program)
                 };
-                match self.send_to_server(&(agent.clone(), route), in_flight, parts, body).await {
+
+                let instance = Instance { name: agent.clone(), route };
+                match self.send_to_server(&instance, in_flight, parts, body).await {
+                    // A busy server is asked again in the next round.
                     Ok(reply) if may_repeat && is_refusal(reply.response.status()) => {
                         last_refusal = Some(reply);
                     }
@@ -239,22 +247,22 @@ impl Gateway {
                     }
                 }
             }
+
             let have_all_failed = !failed_agents.is_empty()
                 && agents.iter().all(|agent| failed_agents.contains(agent));
             // A retry before the time in `Retry-After` would count against the rate limit of a
             // server such as a hosted API, so the request is not retried.
-            let has_retry_after =
-                |reply: &ServerResponse| reply.response.headers().contains_key(header::RETRY_AFTER);
-            let is_final = have_all_failed || last_refusal.as_ref().is_some_and(has_retry_after);
-            if is_final || Instant::now() >= deadline {
-                let model = query.model.clone();
-                let error = if is_waking {
-                    ModelError::Asleep { model }
-                } else {
-                    ModelError::Away { model }
+            let has_retry_after = last_refusal
+                .as_ref()
+                .is_some_and(|reply| reply.response.headers().contains_key(header::RETRY_AFTER));
+            if have_all_failed || has_retry_after || Instant::now() >= deadline {
+                return match last_refusal {
+                    Some(reply) => Ok(relay_response(reply)),
+                    None if is_waking => Err(ModelError::Asleep { model: query.model.clone() }),
+                    None => Err(ModelError::Away { model: query.model.clone() }),
                 };
-                return last_refusal.map(relay_response).ok_or(error);
             }
+
             sleep(RETRY_PAUSE).await;
         }
     }
@@ -274,20 +282,26 @@ impl Gateway {
             if *is_waking {
                 return Ok(Vec::new());
             }
-            let model = query.model.clone();
-            if query.needs_ollama && self.models.lacks_ollama(&model) {
-                return Err(ModelError::NotAtOllama { model });
-            }
-            if self.models.is_known(&model) {
-                return Err(ModelError::Away { model });
-            }
-            return Err(ModelError::UnknownModel { model });
+            return Err(self.explain_missing_server(query));
         }
+
         agents.retain(|agent| !self.models.is_used_up(agent));
         if agents.is_empty() {
             return Err(ModelError::UsedUp { model: query.model.clone() });
         }
         Ok(agents)
+    }
+
+    /// Returns the reason why no running server can answer `query`.
+    fn explain_missing_server(&self, query: &ModelQuery) -> ModelError {
+        let model = query.model.clone();
+        if query.needs_ollama && self.models.lacks_ollama(&model) {
+            ModelError::NotAtOllama { model }
+        } else if self.models.is_known(&model) {
+            ModelError::Away { model }
+        } else {
+            ModelError::UnknownModel { model }
+        }
     }
 
     /// Sends a request to a server, and waits for the first bytes of the response.
@@ -298,11 +312,15 @@ impl Gateway {
         parts: &Parts,
         body: &Bytes,
     ) -> Result<ServerResponse, ServerFailure> {
-        let result = self.open(&instance.0, AgentPort::Models, instance.1).await;
-        let tunnel = result.map_err(|_| ServerFailure::Unreachable)?;
+        let tunnel = self
+            .open(&instance.name, AgentPort::Models, instance.route)
+            .await
+            .map_err(|_| ServerFailure::Unreachable)?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await?;
         in_flight.attach_connection(Task::spawn(connection.without_shutdown().map(drop)));
+
         let sent_at = Instant::now();
+        // If the client used an alias, the server gets its own id of the model instead.
         let renamed = in_flight.alias().and_then(|(_, id)| replace_model(body, id));
         let mut request = Request::new(Body::from(renamed.unwrap_or_else(|| body.clone())));
         *request.method_mut() = parts.method.clone();
@@ -310,26 +328,35 @@ impl Gateway {
         *request.headers_mut() = parts.headers.clone();
         // The length follows from the body, which an alias changes.
         request.headers_mut().remove(header::CONTENT_LENGTH);
+
         let response = tokio::select! {
             response = sender.send_request(request) => response?,
             // A node that loses its power or its cable does not close the connection.
             () = self.wait_for_route_loss(instance) => return Err(ServerFailure::Down),
         };
+
         let path = parts.uri.path();
         let is_charged = response.status().is_success() && !is_free(path);
-        let key = parts.extensions.get::<ModelKey>().filter(|_| is_charged);
-        let charge =
-            key.map(|key| self.models.keys().charge(ModelKeyId::of(&key.hash), body.len()));
+        let charge = match parts.extensions.get::<ModelKey>() {
+            Some(key) if is_charged => {
+                Some(self.models.keys().charge(ModelKeyId::of(&key.hash), body.len()))
+            }
+            _ => None,
+        };
         in_flight.set_client(ApiDialect::of(path), charge);
-        let (mut head, body) = response.into_parts();
+
+        let (mut head, response_body) = response.into_parts();
         self.name_server(&mut head, instance);
-        let is_empty = body.is_end_stream();
-        let mut frames = self.response_frames(instance.clone(), body);
-        // Many servers send the head before they read the prompt, which takes the longest.
+        let is_empty = response_body.is_end_stream();
+        let mut frames = self.response_frames(instance.clone(), response_body);
+
+        // Many servers send the head before they read the prompt, which takes the longest. Waiting
+        // for the first frame lets another server take over if this one is lost meanwhile.
         let first = frames.next().await.transpose()?;
         if first.is_none() && !is_empty {
             return Err(ServerFailure::Silent);
         }
+
         let frames = stream::iter(first.map(Ok)).chain(frames).boxed();
         Ok(ServerResponse {
             response: hyper::Response::from_parts(head, frames),
@@ -365,23 +392,48 @@ impl Gateway {
 /// reserved in advance, because some clients, such as those of .NET, send no length.
 async fn read_body(body: Body) -> Result<(Bytes, SemaphorePermit<'static>), ModelError> {
     let mut permit = BODY_MEMORY_KIB.try_acquire_many(1).map_err(|_| ModelError::NoRoom)?;
-    let mut chunks = body.into_data_stream();
-    let mut parts = Vec::new();
+    let mut incoming = body.into_data_stream();
+    let mut chunks = Vec::new();
     let mut length = 0_usize;
-    while let Some(part) = chunks.next().await {
-        let part = part.map_err(|error| ModelError::Unreadable { reason: error.to_string() })?;
-        length += part.len();
+
+    while let Some(chunk) = incoming.next().await {
+        let chunk = chunk.map_err(|error| ModelError::Unreadable { reason: error.to_string() })?;
+        length += chunk.len();
         if length > MAX_BODY_LEN {
             return Err(ModelError::TooLong { max: MAX_BODY_LEN });
         }
+
         let missing_kib = length.div_ceil(1 << 10).saturating_sub(permit.num_permits());
         let missing_kib = u32::try_from(missing_kib).unwrap_or(u32::MAX);
-        permit
-            .merge(BODY_MEMORY_KIB.try_acquire_many(missing_kib).map_err(|_| ModelError::NoRoom)?);
-        parts.push(part);
+        let additional =
+            BODY_MEMORY_KIB.try_acquire_many(missing_kib).map_err(|_| ModelError::NoRoom)?;
+        permit.merge(additional);
+        chunks.push(chunk);
     }
-    let bytes: Vec<u8> = parts.concat();
+
+    let bytes: Vec<u8> = chunks.concat();
     Ok((bytes.into(), permit))
+}
+
+/// Reads the model that a request asks for. A large body is parsed on another thread.
+async fn read_query(body: &Bytes) -> Option<ModelQuery> {
+    if body.len() <= MAX_INLINE_PARSE_LEN {
+        return ModelQuery::read(body);
+    }
+
+    let body = body.clone();
+    compute(move || ModelQuery::read(&body)).await
+}
+
+/// Rewrites the head of a request for a model server.
+fn prepare_for_server(parts: &mut Parts, client: &Downstream) {
+    prepare(parts, client, false);
+    for name in STRIPPED_HEADERS {
+        parts.headers.remove(name);
+    }
+
+    // Ollama refuses most host names. The name that the client used stays in `X-Forwarded-Host`.
+    parts.headers.insert(header::HOST, HeaderValue::from_static("localhost"));
 }
 
 /// Returns the name of the program that sends a request: the product in `User-Agent` (RFC 9110,
@@ -393,8 +445,8 @@ fn client_program(headers: &HeaderMap) -> &str {
     product.get(..MAX_PROGRAM_LEN).unwrap_or(product)
 }
 
-/// Returns `false` for requests for images, which cost so much that none is paid twice: a lost
-/// server may have executed the request.
+/// Whether a request may be sent to a second server. Images are too expensive for that, because a
+/// lost server may have executed the request, which would then be paid twice.
 fn is_repeatable(path: &str) -> bool {
     !path.starts_with("/v1/images/")
 }
@@ -410,7 +462,7 @@ fn check_server_key(response: Response) -> Result<Response, ModelError> {
         Some(server) if response.status() == StatusCode::UNAUTHORIZED => {
             Err(ModelError::ServerNeedsKey { agent: server.agent.clone() })
         }
-        Some(_) | None => Ok(response),
+        _ => Ok(response),
     }
 }
 
@@ -430,6 +482,7 @@ fn is_failure(status: StatusCode) -> bool {
 fn relay_response(ServerResponse { response, in_flight, sent_at }: ServerResponse) -> Response {
     let (mut head, frames) = response.into_parts();
     let body = MeteredBody::new(StreamBody::new(frames), &head.headers, in_flight, sent_at);
+
     remove_hop_by_hop(&mut head.headers);
     // The HTTP version is hop-by-hop (RFC 9110, section 2.5).
     head.version = Version::HTTP_11;

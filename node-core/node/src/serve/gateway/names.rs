@@ -1,4 +1,8 @@
 //! Choice of the agent by the host name of a request, and of its replica by the client.
+//!
+//! An agent answers at `NAME.localhost` and its subdomains, at `NAME.local` in the local network,
+//! and at the host names in its specification. An agent with *affinity* wants all requests of one
+//! client to reach the same replica.
 
 use std::net::IpAddr;
 
@@ -17,21 +21,30 @@ const PRIVATE_DOMAINS: [&str; 7] =
     [".local", ".home.arpa", ".internal", ".lan", ".home", ".localdomain", ".fritz.box"];
 
 impl Gateway {
-    /// Returns the agent for `labels.localhost`: the one of that name, or else the one whose
-    /// subdomain it is. `None` if no agent can have the name.
+    /// Returns the agent for the host `labels.localhost`: the agent with exactly that name, or else
+    /// the agent of the nearest parent domain. Returns `None` if no agent can have the name.
     pub(crate) async fn agent_at(&self, labels: &str) -> Option<Name> {
         let labels = labels.to_ascii_lowercase();
         let name = Name::new(&labels).ok();
-        let is_running = |name: &Name| !self.instances(name).is_empty();
-        if !labels.contains('.') || name.as_ref().is_some_and(is_running) {
+        if !labels.contains('.') {
             return name;
         }
-        // The specifications decide, so that an agent that is down loses no request to another.
+        let is_running = name.as_ref().is_some_and(|name| !self.instances(name).is_empty());
+        if is_running {
+            return name;
+        }
+
+        // The lookup uses specifications instead of routes, so that the requests of an agent that
+        // is down do not go to the agent of a parent domain.
         let lookup = self.requests.read(move |node| {
-            let mut names = with_parents(&labels).filter_map(|name| Name::new(name).ok());
-            names.find(|name| node.spec(name).is_some())
+            with_parents(&labels)
+                .filter_map(|domain| Name::new(domain).ok())
+                .find(|candidate| node.spec(candidate).is_some())
         });
-        Box::pin(lookup).await.ok().flatten().or(name)
+        match Box::pin(lookup).await {
+            Ok(Some(agent)) => Some(agent),
+            _ => name,
+        }
     }
 
     /// Returns the agent that lists the name in a `Host` header among its own.
@@ -47,18 +60,20 @@ impl Gateway {
         if !self.entrance.addresses.borrow().with_affinity.contains(agent) {
             return None;
         }
-        // The programs of every computer have the same address.
+
+        // Local programs have the same address on every computer, so the node id stands in for it.
         let own_id = self.net.node();
         let client = if address == b"127.0.0.1" { own_id.0.as_slice() } else { address };
         choose_replica(self.instances(agent), client)
     }
 }
 
+/// Returns the replica whose name has the highest hash together with `client`.
 fn choose_replica(replicas: Vec<Instance>, client: &[u8]) -> Option<Name> {
-    let weight = |name: &Name| {
-        *blake3::hash(&[name.as_str().as_bytes(), b"@".as_slice(), client].concat()).as_bytes()
-    };
-    replicas.into_iter().map(|(name, _)| name).max_by_key(weight)
+    replicas.into_iter().map(|replica| replica.name).max_by_key(|name| {
+        let input = [name.as_str().as_bytes(), b"@".as_slice(), client].concat();
+        *blake3::hash(&input).as_bytes()
+    })
 }
 
 /// Returns the name in a `Host` header in lower case, without the port and the final dot.
@@ -68,21 +83,23 @@ fn host_name(host: &str) -> String {
 
 /// Iterates over a host name and its parent domains, the longest first.
 fn with_parents(name: &str) -> impl Iterator<Item = &str> {
-    std::iter::successors(Some(name), |name| Some(name.split_once('.')?.1))
+    std::iter::successors(Some(name), |name| name.split_once('.').map(|(_label, parent)| parent))
 }
 
 /// Returns the agent that a device reaches under `host` at the LAN port: by `NAME.local`, by a name
 /// of its own, or by an IP address if exactly one agent is served.
 pub(super) fn lan_agent(host: &str, entrance: &Entrance) -> Option<Name> {
     let agents = &entrance.web;
-    let agent = if let Some(name) = strip_domain(host, ".local") {
-        agents.iter().find(|agent| agent.as_str().eq_ignore_ascii_case(name))
-    } else if without_port(host).parse::<IpAddr>().is_ok() {
-        agents.first().filter(|_| agents.len() == 1)
-    } else {
-        entrance.owner_of(&host_name(host)).filter(|agent| agents.contains(*agent))
-    };
-    agent.cloned()
+    if let Some(name) = strip_domain(host, ".local") {
+        return agents.iter().find(|agent| agent.as_str().eq_ignore_ascii_case(name)).cloned();
+    }
+
+    let is_ip_address = without_port(host).parse::<IpAddr>().is_ok();
+    if is_ip_address {
+        return if agents.len() == 1 { agents.first().cloned() } else { None };
+    }
+
+    entrance.owner_of(&host_name(host)).filter(|agent| agents.contains(*agent)).cloned()
 }
 
 /// Returns `true` for a `Host` header with an IP address or a name of the local network. Under any
@@ -139,7 +156,8 @@ mod tests {
     fn loss_of_a_replica_moves_only_its_clients() {
         let route = Route { node: NodeId([1; 32]), epoch: Epoch(1), token: None };
         let choose = |replicas: &[&str], client: u8| {
-            let replicas = replicas.iter().map(|replica| (name(replica), route)).collect();
+            let replicas =
+                replicas.iter().map(|replica| Instance { name: name(replica), route }).collect();
             choose_replica(replicas, &[client]).unwrap()
         };
         let mut chosen = BTreeSet::new();

@@ -1,6 +1,7 @@
 //! Parts of the API of Ollama that describe a server: the cluster answers them as one Ollama.
 //!
-//! Requests that name a model take the path of all others, in [`models`](super::models).
+//! The gateway asks every Ollama server in the cluster, and merges their replies. Requests that
+//! name a model are forwarded like those of the other APIs, in [`models`](super::models).
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -38,13 +39,12 @@ const MAX_SHOW_LEN: usize = 64 << 10;
 /// Returns `true` for a request about the server itself. The command line of Ollama begins with a
 /// request for `/`, which otherwise belongs to the panel.
 pub(super) fn is_about_server(path: &str, headers: &HeaderMap) -> bool {
-    let is_from_ollama = || {
-        let program = headers.get(header::USER_AGENT);
-        program.is_some_and(|program| program.as_bytes().starts_with(b"ollama"))
-    };
-    LIST_PATHS.contains(&path)
-        || MANAGEMENT_PATHS.contains(&path)
-        || path == "/" && is_from_ollama()
+    if path == "/" {
+        let user_agent = headers.get(header::USER_AGENT);
+        return user_agent.is_some_and(|program| program.as_bytes().starts_with(b"ollama"));
+    }
+
+    LIST_PATHS.contains(&path) || MANAGEMENT_PATHS.contains(&path)
 }
 
 /// Returns a request to `/api/show` with its `name` as `model`; `None` for a request that needs no
@@ -53,10 +53,13 @@ pub(super) fn with_model_field(path: &str, body: &[u8]) -> Option<Bytes> {
     if path != "/api/show" || body.len() > MAX_SHOW_LEN {
         return None;
     }
+
     let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
-    if fields.get("model").and_then(Value::as_str).is_some_and(|model| !model.is_empty()) {
+    let model = fields.get("model").and_then(Value::as_str).unwrap_or_default();
+    if !model.is_empty() {
         return None;
     }
+
     let name = fields.remove("name")?;
     fields.insert("model".to_owned(), name);
     Some(Bytes::from(Value::Object(fields).to_string()))
@@ -69,15 +72,19 @@ impl Gateway {
         method: &Method,
         path: &str,
     ) -> Result<Response, ModelError> {
-        if MANAGEMENT_PATHS.contains(&path) || ![Method::GET, Method::HEAD].contains(method) {
+        let is_read = [Method::GET, Method::HEAD].contains(method);
+        if !is_read || MANAGEMENT_PATHS.contains(&path) {
             return Err(ModelError::NotShared { request: format!("{method} {path}") });
         }
         if path == "/" {
             return Ok("Ollama is running".into_response());
         }
+
+        // Servers that fail or are too slow are left out.
         let servers = self.models.ollama_servers();
         let fetches = servers.iter().map(|agent| timeout(LIST_TIMEOUT, self.fetch(agent, path)));
         let replies = join_all(fetches).await.into_iter().filter_map(|reply| reply.ok().flatten());
+
         let reply =
             if path == "/api/version" { oldest_version(replies) } else { merge_models(replies) };
         Ok(Json(reply).into_response())
@@ -86,12 +93,19 @@ impl Gateway {
     /// Returns the JSON at a path of a server; `None` if the server does not answer with JSON.
     async fn fetch(&self, agent: &Name, path: &str) -> Option<Value> {
         let routes = self.rpc.routes();
-        let route = routes.get(agent).filter(|route| !routes.is_overdue(route.node))?;
+        let route = routes.get(agent)?;
+        if routes.is_overdue(route.node) {
+            return None;
+        }
+
         let tunnel = self.open(agent, AgentPort::Models, route).await.ok()?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(tunnel)).await.ok()?;
+        // The task drives the connection, and is aborted when this function ends.
         let _connection = Task::spawn(connection.without_shutdown().map(drop));
-        let request = Request::get(path).header(header::HOST, "localhost").body(Body::empty());
-        let response = sender.send_request(request.ok()?).await.ok()?;
+
+        let request =
+            Request::get(path).header(header::HOST, "localhost").body(Body::empty()).ok()?;
+        let response = sender.send_request(request).await.ok()?;
         let body = to_bytes(Body::new(response.into_body()), MAX_LIST_LEN).await.ok()?;
         serde_json::from_slice(&body).ok()
     }
@@ -101,22 +115,30 @@ impl Gateway {
 fn merge_models(lists: impl Iterator<Item = Value>) -> Value {
     let mut models = BTreeMap::<String, Value>::new();
     for list in lists {
-        for model in list.get("models").and_then(Value::as_array).into_iter().flatten() {
+        let Some(entries) = list.get("models").and_then(Value::as_array) else { continue };
+
+        for model in entries {
             if let Some(name) = model.get("name").and_then(Value::as_str) {
                 models.entry(name.to_owned()).or_insert_with(|| model.clone());
             }
         }
     }
+
     json!({ "models": Vec::from_iter(models.into_values()) })
 }
 
 /// Returns the lowest version, because clients choose features by it; `0.0.0` without a server.
 fn oldest_version(replies: impl Iterator<Item = Value>) -> Value {
-    let versions = replies.filter_map(|reply| Some(reply.get("version")?.as_str()?.to_owned()));
-    let oldest = versions.min_by_key(|version| {
-        version.split(['.', '-']).map_while(|part| part.parse().ok()).collect::<Vec<u64>>()
-    });
+    let oldest = replies
+        .filter_map(|reply| reply.get("version")?.as_str().map(str::to_owned))
+        .min_by_key(|version| version_numbers(version));
+
     json!({ "version": oldest.as_deref().unwrap_or("0.0.0") })
+}
+
+/// Returns the leading numbers of a version: 0, 5 and 7 for `0.5.7-rc1`.
+fn version_numbers(version: &str) -> Vec<u64> {
+    version.split(['.', '-']).map_while(|part| part.parse().ok()).collect()
 }
 
 #[cfg(test)]

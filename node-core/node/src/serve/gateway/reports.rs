@@ -1,4 +1,8 @@
 //! Task that reports the traffic of this gateway to all members.
+//!
+//! Requests enter the cluster at any node, so the load of an agent is the sum of all reports. For
+//! each agent, one member is the *recorder*, which also adds the traffic to its history. A lost
+//! report is sent again only to a recorder, because its history would otherwise have a gap.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -39,24 +43,25 @@ pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTab
         }
         had_connections = entries.values().any(|entry| entry.connections > 0);
 
-        let resolve = move |node: &Node| (of_instances(node, entries), present_members(node));
-        let Ok((mut agents, members)) = base.requests.read(resolve).await else { return };
+        let lookup =
+            base.requests.read(move |node| (of_instances(node, entries), present_members(node)));
+        let Ok((mut agents, members)) = lookup.await else { return };
         for (agent, entry) in &mut agents {
-            let host = gateway.rpc.routes().get(agent).map(|route| route.node);
-            let host = host.filter(|host| members.contains(host));
-            entry.is_unavailable = host.is_none();
-            let recorder = host.or_else(|| members.iter().copied().min());
-            // Members refuse the reports of an observer.
-            entry.recorder = recorder.filter(|_| gateway.rpc.may_call());
+            gateway.assign_recorder(agent, entry, &members);
         }
+
         let report = TrafficReport { agents, id: clock::wall_micros() };
         pending.extend(members.iter().map(|to| ReportDelivery { to: *to, report: report.clone() }));
 
         let attempts = mem::take(&mut pending)
             .into_iter()
             .map(|delivery| delivery.attempt(&gateway, &table, &members));
-        pending.extend(join_all(attempts).await.into_iter().flatten());
-        pending.drain(..pending.len().saturating_sub(TrafficReport::MAX_PENDING));
+        let to_repeat = join_all(attempts).await.into_iter().flatten();
+        pending.extend(to_repeat);
+
+        // The oldest deliveries are given up first.
+        let excess = pending.len().saturating_sub(TrafficReport::MAX_PENDING);
+        pending.drain(..excess);
     }
 }
 
@@ -68,6 +73,7 @@ impl ReportDelivery {
         table: &TrafficTable,
         members: &[NodeId],
     ) -> Option<Self> {
+        // If the member has gone down, this node records the traffic in its place.
         if !members.contains(&self.to) {
             table.record_for(self.to, &self.report);
             return None;
@@ -76,12 +82,28 @@ impl ReportDelivery {
         let is_lost = gateway.rpc.query(self.to, &self.report).await.is_none();
         let is_recorder =
             self.report.agents.iter().any(|(_, entry)| entry.recorder == Some(self.to));
-        (is_lost && is_recorder).then_some(self)
+        if is_lost && is_recorder { Some(self) } else { None }
     }
 }
 
 impl Gateway {
-    /// Returns the traffic since the last call, which left its usage of models in `model_usage`.
+    /// Selects the recorder of an entry: the agent's node, or else the member with the lowest id.
+    fn assign_recorder(&self, agent: &Name, entry: &mut TrafficEntry, members: &[NodeId]) {
+        let host = self
+            .rpc
+            .routes()
+            .get(agent)
+            .map(|route| route.node)
+            .filter(|node| members.contains(node));
+        entry.is_unavailable = host.is_none();
+
+        // Members refuse the reports of an observer, so nobody records them.
+        let recorder = host.or_else(|| members.iter().copied().min());
+        entry.recorder = if self.rpc.may_call() { recorder } else { None };
+    }
+
+    /// Returns the traffic since the last call. The usage of models is a running total, so
+    /// `model_usage` keeps the totals from one call to the next.
     fn take_traffic(
         &self,
         model_usage: &mut BTreeMap<Name, ModelUsage>,
@@ -90,6 +112,7 @@ impl Gateway {
         for (agent, count) in self.connections.in_flight() {
             entries.entry(agent).or_default().connections = count.try_into().unwrap_or(u32::MAX);
         }
+
         for (agent, usage) in self.model_usage() {
             let before = model_usage.insert(agent.clone(), usage).unwrap_or_default();
             let tokens = usage.output_tokens.saturating_sub(before.output_tokens);
@@ -100,6 +123,7 @@ impl Gateway {
                 entry.connections = entry.connections.saturating_add(usage.in_flight);
             }
         }
+
         entries
     }
 
@@ -116,16 +140,25 @@ impl Gateway {
 /// Drops the entries of unknown agents. Requests to a service that reached no particular replica
 /// count for the first replica.
 fn of_instances(node: &Node, entries: BTreeMap<Name, TrafficEntry>) -> Vec<(Name, TrafficEntry)> {
-    let resolve = |(name, entry): (Name, TrafficEntry)| {
-        let spec = node.spec(&name)?;
-        let instance = if spec.name == name { spec.instances().next()? } else { name };
-        Some((instance, entry))
-    };
-    entries.into_iter().filter_map(resolve).collect()
+    let mut resolved = Vec::new();
+    for (name, entry) in entries {
+        let Some(spec) = node.spec(&name) else { continue };
+
+        let is_replica = spec.name != name;
+        if is_replica {
+            resolved.push((name, entry));
+        } else if let Some(first_instance) = spec.instances().next() {
+            resolved.push((first_instance, entry));
+        }
+    }
+
+    resolved
 }
 
 /// Returns this node and the members that are up.
 fn present_members(node: &Node) -> Vec<NodeId> {
-    let present = node.members().filter(|(id, _, state)| *id == node.id() || state.is_present());
-    present.map(|(id, ..)| id).collect()
+    node.members()
+        .filter(|(id, _, state)| *id == node.id() || state.is_present())
+        .map(|(id, ..)| id)
+        .collect()
 }

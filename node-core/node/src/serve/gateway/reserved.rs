@@ -1,4 +1,8 @@
 //! Effect of reservations on requests to models.
+//!
+//! A user, the *holder*, can reserve a model or a computer for some time. Meanwhile the gateway
+//! keeps the requests of other accounts away from the reserved servers. A reservation that stands
+//! in the way of a request is called an *obstacle* here.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +19,7 @@ use crate::serve::{
 };
 
 impl Gateway {
-    /// Removes the servers on which `model` is reserved for another account than that of a request.
+    /// Removes the servers on which a reservation keeps the sender of a request from `model`.
     ///
     /// # Errors
     ///
@@ -30,6 +34,7 @@ impl Gateway {
         if active.is_empty() {
             return Ok(());
         }
+
         let account = self.account_of(parts);
         let mut obstacles = Vec::new();
         for candidate in self.models.own_candidates(model) {
@@ -40,13 +45,16 @@ impl Gateway {
                 obstacles.push(obstacle);
             }
         }
-        match obstacles.into_iter().min_by_key(|it| it.end) {
-            Some(obstacle) if agents.is_empty() => Err(ModelError::Reserved {
-                model: model.to_owned(),
-                reservation: describe_now(obstacle, &self.requests).await,
-            }),
-            Some(_) | None => Ok(()),
+
+        // The error names the reservation that ends first.
+        if agents.is_empty()
+            && let Some(obstacle) = first_to_end(obstacles)
+        {
+            let reservation = describe_now(obstacle, &self.requests).await;
+            return Err(ModelError::Reserved { model: model.to_owned(), reservation });
         }
+
+        Ok(())
     }
 
     /// Returns the instances of an agent that this computer may use at the agent's own address. The
@@ -61,30 +69,42 @@ impl Gateway {
         agent: &Name,
         port: AgentPort,
     ) -> Result<Vec<Instance>, ConnectError> {
-        let mut instances = self.instances(agent);
+        let instances = self.instances(agent);
         let active = active_reservations(&self.consensus);
         if port != AgentPort::Http || active.is_empty() {
             return Ok(instances);
         }
+
         // Clients share these connections, so the job behind a request is unknown.
-        let holder = holder_among(&self.job_users(&active), &active);
-        let account = holder.map_or_else(|| self.own_account(), Account::Owner);
+        let account = match holder_among(&self.job_users(&active), &active) {
+            Some(holder) => Account::Owner(holder),
+            None => self.own_account(),
+        };
+
         let models = self.models.own_models();
         let mut obstacles = Vec::new();
-        instances.retain(|(server, _)| {
-            let served = models.iter().filter(|model| model.agent == *server);
-            let obstacle = served
+        let mut unreserved = Vec::new();
+        for instance in instances {
+            // A server stays closed until the last reservation of its models ends.
+            let last_obstacle = models
+                .iter()
+                .filter(|model| model.agent == instance.name)
                 .filter_map(|model| self.obstacle(&active, &account, model))
-                .max_by_key(|it| it.end);
-            obstacles.extend(obstacle);
-            obstacle.is_none()
-        });
-        match obstacles.into_iter().min_by_key(|it| it.end) {
-            Some(obstacle) if instances.is_empty() => Err(ConnectError::Reserved {
-                reservation: describe_now(obstacle, &self.requests).await,
-            }),
-            Some(_) | None => Ok(instances),
+                .max_by_key(|obstacle| obstacle.end);
+            match last_obstacle {
+                Some(obstacle) => obstacles.push(obstacle),
+                None => unreserved.push(instance),
+            }
         }
+
+        if unreserved.is_empty()
+            && let Some(obstacle) = first_to_end(obstacles)
+        {
+            let reservation = describe_now(obstacle, &self.requests).await;
+            return Err(ConnectError::Reserved { reservation });
+        }
+
+        Ok(unreserved)
     }
 
     /// Returns `true` if a running server has a reserved model, and admits `holder` to that model.
@@ -114,15 +134,25 @@ impl Gateway {
     /// while a job of that holder runs on this computer.
     pub(super) async fn account_of_job(&self, client: &Downstream) -> Option<Account> {
         let active = active_reservations(&self.consensus);
-        let peer = client.peer.filter(|_| !active.is_empty())?;
+        if active.is_empty() {
+            return None;
+        }
+        let peer = client.peer?;
+
+        // The jobs of this computer's own user have the default account, and need no lookup.
         let users = self.job_users(&active);
         if users.values().all(|user| *user == self.net.node()) {
             return None;
         }
 
+        // The process of a job has the job's id in an environment variable.
         let lookup = spawn_blocking(move || sockets::client_variable(peer, JobSpec::VARIABLE));
         let user = match lookup.await.ok()? {
-            Ok(job) => users.get(&job?.parse::<u64>().ok()?).copied(),
+            Ok(Some(variable)) => {
+                let job_id: u64 = variable.parse().ok()?;
+                users.get(&job_id).copied()
+            }
+            Ok(None) => None,
             Err(_) => holder_among(&users, &active),
         };
         user.map(Account::Owner)
@@ -134,12 +164,14 @@ impl Gateway {
         group.read_tasks(|state| state.tasks().job_users(self.net.node(), active))
     }
 
-    /// Returns the account of a request: that of its key, its job or its session, or else that of
-    /// this computer.
+    /// Returns the account behind the key, the job or the session of a request. All other requests
+    /// belong to the owner of this computer.
     fn account_of(&self, parts: &Parts) -> Account {
-        let of_key = parts.extensions.get::<ModelKey>().map(|key| &key.account);
-        let stated = of_key.or_else(|| parts.extensions.get::<Account>());
-        stated.cloned().unwrap_or_else(|| self.own_account())
+        if let Some(key) = parts.extensions.get::<ModelKey>() {
+            return key.account.clone();
+        }
+
+        parts.extensions.get::<Account>().cloned().unwrap_or_else(|| self.own_account())
     }
 
     fn own_account(&self) -> Account {
@@ -147,7 +179,14 @@ impl Gateway {
     }
 }
 
+fn first_to_end(reservations: Vec<&ActiveReservation>) -> Option<&ActiveReservation> {
+    reservations.into_iter().min_by_key(|reservation| reservation.end)
+}
+
 /// Returns a user of these jobs who holds a reservation.
 fn holder_among(users: &BTreeMap<u64, NodeId>, active: &[ActiveReservation]) -> Option<NodeId> {
-    users.values().copied().find(|user| active.iter().any(|it| it.holder == *user))
+    users
+        .values()
+        .copied()
+        .find(|user| active.iter().any(|reservation| reservation.holder == *user))
 }

@@ -1,4 +1,6 @@
-//! Server and computer of a model's response.
+//! Marks the response of a model with the server and the computer that produced it.
+//!
+//! Clients find both in headers. Code in this node reads the `ServedBy` extension instead.
 
 use axum::http::{HeaderName, HeaderValue, header, response::Parts};
 use covey_types::{Name, NodeId};
@@ -21,16 +23,20 @@ pub(crate) struct ServedBy {
 
 impl Gateway {
     /// Names the server and its computer in the head of a response.
-    pub(super) fn name_server(&self, head: &mut Parts, (agent, route): &Instance) {
-        let computer = self.models.computer_name(route.node).unwrap_or_else(|| route.node.short());
-        for (name, text) in [(COMPUTER, computer.as_str()), (SERVER, agent.as_str())] {
-            let text = utf8_percent_encode(text, ESCAPED).to_string();
-            if let Ok(value) = HeaderValue::try_from(text) {
+    pub(super) fn name_server(&self, head: &mut Parts, instance: &Instance) {
+        let node = instance.route.node;
+        let computer = self.models.computer_name(node).unwrap_or_else(|| node.short());
+        for (name, text) in [(COMPUTER, computer.as_str()), (SERVER, instance.name.as_str())] {
+            let encoded = utf8_percent_encode(text, ESCAPED).to_string();
+            if let Ok(value) = HeaderValue::try_from(encoded) {
                 head.headers.insert(name, value);
             }
         }
+
+        // A page of another origin can read only the headers that the response exposes.
         let exposed = HeaderValue::from_static("covey-computer, covey-server");
         head.headers.append(header::ACCESS_CONTROL_EXPOSE_HEADERS, exposed);
-        head.extensions.insert(ServedBy { agent: agent.clone(), node: route.node });
+
+        head.extensions.insert(ServedBy { agent: instance.name.clone(), node });
     }
 }

@@ -1,6 +1,8 @@
 //! Server for HTTP/1.1, and for HTTP/2 with prior knowledge (RFC 9113, section 3.3).
 //!
-//! Requests to agents bypass the router, whose layers would cost a fifth of the throughput.
+//! The HTTP endpoints of the node run `serve` with their own listener and handler. It uses hyper
+//! directly, so that requests to agents bypass axum's router, whose layers would cost a fifth of
+//! the throughput.
 
 use std::{
     convert::Infallible,
@@ -87,6 +89,7 @@ impl Downstream {
             // `unknown` is the placeholder of RFC 7239, section 6.2.
             HeaderValue::try_from(ip.to_string()).unwrap_or(HeaderValue::from_static("unknown"))
         };
+
         Self {
             address,
             peer: None,
@@ -119,7 +122,49 @@ pub(crate) async fn serve<F>(
 ) where
     F: Future<Output = Response> + Send + 'static,
 {
-    let limits = rules.limits;
+    let builder = connection_builder(rules.limits);
+    let places = ClientPlaces::new(rules.limits, rules.proxies.clone());
+    let connections = GracefulShutdown::new();
+    let mut shutdown = pin!(shutdown);
+
+    loop {
+        let (stream, peer) = tokio::select! {
+            client = places.accept(&mut listener) => client,
+            () = &mut shutdown => break,
+        };
+
+        let handler = handler.clone();
+        let downstream = Arc::new(Downstream::accepted(peer, &rules));
+        let has_request = Arc::new(AtomicBool::new(false));
+        let request_flag = Arc::clone(&has_request);
+        let service = service_fn(move |request: Request<Incoming>| {
+            request_flag.store(true, Ordering::Relaxed);
+
+            // hyper omits the body of a response to `HEAD` only in HTTP/1.1.
+            let omits_body =
+                request.method() == Method::HEAD && request.version() == Version::HTTP_2;
+            let response = handler(normalize_request(request), Arc::clone(&downstream));
+            response.map(move |mut response: Response| {
+                if omits_body {
+                    *response.body_mut() = Body::empty();
+                }
+                Ok::<_, Infallible>(response)
+            })
+        });
+
+        let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
+        // Errors are dropped: each concerns only this client, which may disconnect at any time.
+        let connection = connections.watch(connection.into_owned()).map(drop).boxed();
+        tasks.spawn(close_if_silent(connection, has_request));
+    }
+
+    // Close the port at once, because the open responses may take long.
+    drop(listener);
+    connections.shutdown().await;
+}
+
+/// Configures the timeout of HTTP/1.1, and the streams and windows of HTTP/2.
+fn connection_builder(limits: ClientLimits) -> Builder<TokioExecutor> {
     let mut builder = Builder::new(TokioExecutor::new());
     builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIMEOUT);
     builder
@@ -127,45 +172,15 @@ pub(crate) async fn serve<F>(
         .max_concurrent_streams(limits.streams)
         .initial_stream_window_size(STREAM_WINDOW)
         .initial_connection_window_size(limits.streams * STREAM_WINDOW);
-    let places = ClientPlaces::new(limits, rules.proxies.clone());
-    let connections = GracefulShutdown::new();
-    let mut shutdown = pin!(shutdown);
-    loop {
-        let (stream, peer) = tokio::select! {
-            client = places.accept(&mut listener) => client,
-            () = &mut shutdown => break,
-        };
-        let handler = handler.clone();
-        let downstream = Arc::new(Downstream::accepted(peer, &rules));
-        let has_request = Arc::new(AtomicBool::new(false));
-        let has_begun = Arc::clone(&has_request);
-        let service = service_fn(move |request: Request<Incoming>| {
-            has_request.store(true, Ordering::Relaxed);
-            // hyper omits the body of a response to `HEAD` only in HTTP/1.1.
-            let omits_body =
-                request.method() == Method::HEAD && request.version() == Version::HTTP_2;
-            handler(normalize_request(request), Arc::clone(&downstream)).map(move |response| {
-                Ok::<_, Infallible>(if omits_body {
-                    response.map(|_| Body::empty())
-                } else {
-                    response
-                })
-            })
-        });
-        let connection = builder.serve_connection_with_upgrades(TokioIo::new(stream), service);
-        // Errors are dropped: each concerns only this client, which may disconnect at any time.
-        let connection = connections.watch(connection.into_owned()).map(drop).boxed();
-        tasks.spawn(close_if_silent(connection, has_begun));
-    }
-    drop(listener);
-    connections.shutdown().await;
+
+    builder
 }
 
 /// Runs a connection, but closes it if no request has arrived within [`HEAD_TIMEOUT`]. The timeout
 /// of hyper begins only once the first bytes have shown that the protocol is HTTP/1.1.
 async fn close_if_silent(mut connection: BoxFuture<'static, ()>, has_request: Arc<AtomicBool>) {
-    if timeout(HEAD_TIMEOUT, &mut connection).await.is_err() && has_request.load(Ordering::Relaxed)
-    {
+    let is_still_open = timeout(HEAD_TIMEOUT, &mut connection).await.is_err();
+    if is_still_open && has_request.load(Ordering::Relaxed) {
         connection.await;
     }
 }
@@ -179,6 +194,7 @@ fn normalize_request(mut request: Request<Incoming>) -> Request {
     {
         request.headers_mut().insert(header::HOST, host);
     }
+
     request.map(|body| if body.is_end_stream() { Body::empty() } else { Body::new(body) })
 }
 

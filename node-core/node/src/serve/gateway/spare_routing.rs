@@ -1,8 +1,9 @@
 //! Detours of requests around members that have fallen silent.
 //!
-//! A member that loses its power closes no connection, and counts as down only after seconds. A
-//! request leaves such a member earlier, but only for another instance: without one, it keeps
-//! waiting, so a short outage fails nothing.
+//! A member that loses its power closes no connection, and counts as down only after seconds. Well
+//! before that it is *overdue*: its heartbeats are late. A request leaves an overdue member as soon
+//! as a replica or a *spare*, a second instance of the service, can answer elsewhere. Without such
+//! a detour the request keeps waiting, so that a short outage fails nothing.
 
 use std::time::Duration;
 
@@ -12,8 +13,8 @@ use tokio::time::sleep;
 use super::{connections::Instance, http::ROUTE_CHECK_INTERVAL};
 use crate::rpc::Routes;
 
-/// Interval at which a request to an overdue member looks for another instance. It is small beside
-/// the start of a spare.
+/// Interval at which a request to an overdue member looks for another instance. It is short
+/// compared with the time that a spare needs to start.
 const DETOUR_CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
 /// Waits until `node` is overdue, while `service` can be reached on another member.
@@ -24,24 +25,24 @@ pub(super) async fn wait_for_detour(routes: &Routes, service: &Name, node: NodeI
 }
 
 /// Waits like [`wait_for_detour`], or until the route to an instance of `service` is gone.
-pub(super) async fn wait_for_detour_or_loss(
-    routes: &Routes,
-    service: &Name,
-    (name, route): &Instance,
-) {
-    while routes.leads_to(name, *route)
-        && let Some(pause) = pause_before_detour(routes, service, route.node)
+pub(super) async fn wait_for_detour_or_loss(routes: &Routes, service: &Name, instance: &Instance) {
+    while routes.leads_to(&instance.name, instance.route)
+        && let Some(pause) = pause_before_detour(routes, service, instance.route.node)
     {
         sleep(pause).await;
     }
 }
 
-/// Returns the time until the next check for a detour; `None` if there is one.
+/// Returns the time until the next check, or `None` if the request should take a detour now.
 fn pause_before_detour(routes: &Routes, service: &Name, node: NodeId) -> Option<Duration> {
     if !routes.is_overdue(node) {
         return Some(ROUTE_CHECK_INTERVAL);
     }
-    (!routes.is_responsive(service)).then_some(DETOUR_CHECK_INTERVAL)
+    if routes.is_responsive(service) {
+        return None;
+    }
+
+    Some(DETOUR_CHECK_INTERVAL)
 }
 
 #[cfg(test)]
@@ -55,10 +56,10 @@ mod tests {
     #[tokio::test]
     async fn request_leaves_an_overdue_member_only_for_a_spare() {
         let routes = Routes::default();
-        let (photos, first) = instance("photos", 1);
-        let (_, spare) = instance("photos", 2);
+        let Instance { name: photos, route: first } = instance("photos", 1);
+        let spare = instance("photos", 2).route;
         routes.set(photos.clone(), Some(first));
-        let is_left = |route| is_left(&routes, &photos, &(photos.clone(), route));
+        let is_left = |route| is_left(&routes, &photos, &Instance { name: photos.clone(), route });
         let set_detours = |overdue: &[NodeId], spares: &[Route]| {
             let spares = spares.iter().map(|route| (photos.clone(), *route)).collect();
             routes.set_detours(Detours { overdue: overdue.iter().copied().collect(), spares });
@@ -79,17 +80,17 @@ mod tests {
     async fn request_leaves_an_overdue_replica_unless_it_names_that_one() {
         let routes = Routes::default();
         let replicas = [instance("photos.1", 1), instance("photos.2", 2)];
-        for (name, route) in &replicas {
+        for Instance { name, route } in &replicas {
             routes.set(name.clone(), Some(*route));
         }
         let [first, second] = &replicas;
         let photos = Name::new("photos").unwrap();
 
-        routes.set_detours(Detours { overdue: [first.1.node].into(), ..Detours::default() });
+        routes.set_detours(Detours { overdue: [first.route.node].into(), ..Detours::default() });
 
         assert!(is_left(&routes, &photos, first));
         assert!(!is_left(&routes, &photos, second));
-        assert!(!is_left(&routes, &first.0, first));
+        assert!(!is_left(&routes, &first.name, first));
     }
 
     fn is_left(routes: &Routes, service: &Name, instance: &Instance) -> bool {
@@ -98,6 +99,6 @@ mod tests {
 
     fn instance(name: &str, node: u8) -> Instance {
         let route = Route { node: NodeId([node; 32]), epoch: Epoch(node.into()), token: None };
-        (Name::new(name).unwrap(), route)
+        Instance { name: Name::new(name).unwrap(), route }
     }
 }

@@ -1,11 +1,12 @@
 //! Listeners for the ports of stacks that run on other computers.
 //!
-//! Compose files use the same few numbers, so a container of this computer may want the same port.
-//! It has precedence, also while it is stopped or being replaced.
+//! A stack is an agent that consists of the containers in a compose file. Compose files use the
+//! same few port numbers, so a container of this computer may want the same port as a remote stack.
+//! The local container has precedence, even while it is stopped or being replaced.
 
 use std::{collections::BTreeSet, future::pending};
 
-use covey_types::Name;
+use covey_types::{Name, agent::AgentSpec};
 use tokio::sync::watch;
 
 use super::{Gateway, PortClients};
@@ -14,42 +15,60 @@ use crate::base::Base;
 /// Ports that the containers of this computer need; `None` until the engine has been asked.
 pub(super) type ContainerPorts = watch::Sender<Option<BTreeSet<u16>>>;
 
-/// Follows the ports of containers, from the first stack of the cluster on.
+/// Waits until the cluster has a stack, and then keeps the gateway's `container_ports` up to date.
 pub(super) async fn follow(base: Base, gateway: Gateway) {
     let mut addresses = gateway.entrance.addresses.subscribe();
     // The gateway owns the sender, so the channel stays open.
-    drop(addresses.wait_for(|entrance| !entrance.stacks.is_empty()).await);
+    let _ = addresses.wait_for(|entrance| !entrance.stacks.is_empty()).await;
+
     base.host.follow_container_ports(&gateway.container_ports).await;
 }
 
 impl Gateway {
-    /// Listens at the port `number` of an agent; for a stack, only while no container needs the port.
+    /// Listens at the port `number` of an agent. For a stack, the listener closes whenever a
+    /// container of this computer needs the port.
     pub(super) async fn listen_unless_needed(self, clients: PortClients, number: u16, agent: Name) {
         let name = agent.clone();
-        let is_bound = self.requests.read(move |node| {
-            let mut bindings =
-                node.spec(&name)?.bindings().filter(|it| it.takes(number)).peekable();
-            bindings.peek()?;
-            // The listener for containers does not collide with a binding on loopback.
-            let is_on_loopback = bindings.all(|it| it.address.is_some_and(|ip| ip.is_loopback()));
-            Some(!(is_on_loopback && matches!(clients, PortClients::Containers)))
+        let lookup = self.requests.read(move |node| {
+            let Some(spec) = node.spec(&name) else { return false };
+            may_collide(spec, clients, number)
         });
-        if !matches!(is_bound.await, Ok(Some(true))) {
+        let must_yield_port = lookup.await.unwrap_or(false);
+        if !must_yield_port {
             return self.listen(clients, number, agent).await;
         }
 
         let mut ports = self.container_ports.subscribe();
-        let is_free = |ports: Option<&BTreeSet<u16>>| ports.is_some_and(|it| !it.contains(&number));
         loop {
-            drop(ports.wait_for(|ports| is_free(ports.as_ref())).await);
+            // The gateway owns the sender, so the channel stays open.
+            let _ = ports.wait_for(|ports| is_free(ports.as_ref(), number)).await;
+
             let listen = async {
                 self.clone().listen(clients, number, agent.clone()).await;
+                // A listener may end by itself, which must not make this loop spin.
                 pending::<()>().await;
             };
             tokio::select! {
                 () = listen => {}
-                _ = ports.wait_for(|ports| !is_free(ports.as_ref())) => {}
+                _ = ports.wait_for(|ports| !is_free(ports.as_ref(), number)) => {}
             }
         }
     }
+}
+
+/// Whether `spec` is a stack with a binding of the port `number` that would collide with the
+/// listener for `clients`.
+fn may_collide(spec: &AgentSpec, clients: PortClients, number: u16) -> bool {
+    let is_for_containers = matches!(clients, PortClients::Containers);
+
+    spec.bindings().filter(|binding| binding.takes(number)).any(|binding| {
+        // The listener for containers does not collide with a binding on loopback.
+        let is_on_loopback = binding.address.is_some_and(|ip| ip.is_loopback());
+        !(is_for_containers && is_on_loopback)
+    })
+}
+
+/// Whether no container needs the port `number`. No port is free until the engine has been asked.
+fn is_free(container_ports: Option<&BTreeSet<u16>>, number: u16) -> bool {
+    container_ports.is_some_and(|ports| !ports.contains(&number))
 }

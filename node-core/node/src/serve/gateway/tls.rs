@@ -1,4 +1,7 @@
-//! Entrance with TLS. It admits the same devices to the same agents as the plain entrance.
+//! HTTPS port for the devices of the local network.
+//!
+//! It admits the same devices to the same agents as the plain LAN port. The `https` module provides
+//! the certificates and a `TlsSite`, which serves the node's own pages, such as the panel.
 
 use std::{
     convert::Infallible,
@@ -84,24 +87,36 @@ impl Gateway {
         let audience = Audience::Lan(self.entrance.clone());
         let devices = AudienceListener { listener, audience: audience.clone() };
         let listener = TlsListener { devices, acceptor, site: site.clone() };
+
         let mut rules = self.endpoint_rules(ClientLimits::LAN);
         rules.scheme = HeaderValue::from_static("https");
+
         let state = Arc::new((self.clone(), audience, site));
         let handler = move |request: Request, client: Arc<Downstream>| {
             let state = Arc::clone(&state);
             async move {
                 let (gateway, audience, site) = &*state;
-                let host = host_of(request.headers()).map(without_port);
-                let host = host.filter(|_| !is_model_request(&request));
-                let Some(routes) = host.and_then(|host| site.routes_for(host)) else {
+                let Some(routes) = site_routes(site, &request) else {
                     return gateway.serve_host(audience, request, &client).await;
                 };
+
                 let response = Box::pin(TowerToHyperService::new(routes).call(request));
                 response.await.into_response()
             }
         };
+
         serve(listener, &self.tasks, rules, pending(), handler).await;
     }
+}
+
+/// Returns the routes of the node's own pages, unless the request is for an agent or a model.
+fn site_routes(site: &impl TlsSite, request: &Request) -> Option<Router> {
+    if is_model_request(request) {
+        return None;
+    }
+
+    let host = host_of(request.headers())?;
+    site.routes_for(without_port(host))
 }
 
 impl<S: TlsSite> Listener for TlsListener<S> {
@@ -110,7 +125,8 @@ impl<S: TlsSite> Listener for TlsListener<S> {
 
     async fn accept(&mut self) -> (TlsClient, SocketAddr) {
         let (stream, peer) = self.devices.accept().await;
-        (TlsClient::Opening(open(stream, self.acceptor.clone(), self.site.clone()).boxed()), peer)
+        let handshake = open(stream, self.acceptor.clone(), self.site.clone());
+        (TlsClient::Opening(handshake.boxed()), peer)
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -129,12 +145,14 @@ async fn open(
     if first_byte == [HANDSHAKE] {
         return acceptor.accept(stream).await;
     }
+
     let service = service_fn(move |request: Request<Incoming>| {
         ready(Ok::<_, Infallible>(site.plain_response(request.uri().path())))
     });
     let connection =
         http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(stream), service);
     connection.await.map_err(io::Error::other)?;
+
     Err(io::ErrorKind::InvalidData.into())
 }
 
@@ -146,8 +164,12 @@ impl TlsClient {
     ) -> Poll<io::Result<Pin<&mut TlsStream<TcpStream>>>> {
         if let Self::Opening(opening) = self {
             let result = task::ready!(opening.poll_unpin(context));
-            *self = result.map_or(Self::Failed, |stream| Self::Open(Box::new(stream)));
+            *self = match result {
+                Ok(stream) => Self::Open(Box::new(stream)),
+                Err(_) => Self::Failed,
+            };
         }
+
         Poll::Ready(match self {
             Self::Open(stream) => Ok(Pin::new(&mut **stream)),
             Self::Opening(_) | Self::Failed => Err(io::ErrorKind::NotConnected.into()),

@@ -1,4 +1,7 @@
-//! Spans of requests to services.
+//! Spans of requests to services, for distributed tracing.
+//!
+//! The gateway records the time until a response begins. It passes the context of that span to the
+//! service in the `traceparent` header (W3C Trace Context), so that the service can add its spans.
 
 use axum::{
     extract::Request,
@@ -14,8 +17,12 @@ const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 /// Header with additions of other systems to the trace context.
 const TRACESTATE: HeaderName = HeaderName::from_static("tracestate");
 
-/// Span of a request, and its name.
-pub(super) type RequestSpan = (OpenSpan, String);
+/// Span of a request whose response has not begun.
+pub(super) struct RequestSpan {
+    span: OpenSpan,
+    /// Method and path of the request.
+    name: String,
+}
 
 impl Gateway {
     /// Continues the trace of a request, or begins a trace, and passes the context on to the
@@ -26,27 +33,34 @@ impl Gateway {
         let span = match traceparent.and_then(|text| text.parse::<TraceContext>().ok()) {
             Some(parent) => OpenSpan::child_of(parent)?,
             None => {
+                // Without a valid parent, the client's trace state has no meaning either.
                 headers.remove(TRACEPARENT);
                 headers.remove(TRACESTATE);
                 self.traces.begin()?
             }
         };
         headers.insert(TRACEPARENT, span.context.to_string().parse().ok()?);
+
         // The span's name omits the query string, which may contain secrets.
-        Some((span, format!("{} {}", request.method(), request.uri().path())))
+        let name = format!("{} {}", request.method(), request.uri().path());
+        Some(RequestSpan { span, name })
     }
 
     /// Ends the span of a request to an agent once the response has begun. `instance` is the agent
     /// itself, or the replica that answered.
     pub(super) fn end_span(
         &self,
-        (span, name): RequestSpan,
+        request: RequestSpan,
         agent: &Name,
         instance: &Name,
         status: StatusCode,
     ) {
-        let node = self.rpc.routes().get(instance).map_or(self.net.node(), |route| route.node);
-        let error = status.is_server_error().then(|| status.to_string());
-        self.traces.end(span, name, agent.clone(), node, error);
+        let node = match self.rpc.routes().get(instance) {
+            Some(route) => route.node,
+            None => self.net.node(),
+        };
+        let error = if status.is_server_error() { Some(status.to_string()) } else { None };
+
+        self.traces.end(request.span, request.name, agent.clone(), node, error);
     }
 }

@@ -77,20 +77,25 @@ impl Gateway {
                 }
             };
         }
+
         let handshake = async {
             let request = PortRequest { agent: agent.clone(), epoch: route.epoch, port };
             let mut tunnel = open(&self.net, route.node, &request).await.ok()?;
             let response = read(&mut tunnel).await.ok()?;
             Some((tunnel, response))
         };
-        match timeout(RESPONSE_TIMEOUT, handshake).await.ok().flatten() {
-            Some((tunnel, TunnelAnswer::Connected)) if port == AgentPort::Http => {
+        let Ok(Some((tunnel, answer))) = timeout(RESPONSE_TIMEOUT, handshake).await else {
+            return Err(ConnectFailure::NotConnected);
+        };
+
+        match answer {
+            // An HTTP agent may respond and close before it has read the whole request.
+            TunnelAnswer::Connected if port == AgentPort::Http => {
                 Ok(Box::new(LingeringStream::new(tunnel)))
             }
-            Some((tunnel, TunnelAnswer::Connected)) => Ok(tunnel),
-            Some((_, TunnelAnswer::NotHere)) => Err(ConnectFailure::NotHere),
-            Some((_, TunnelAnswer::NoPort)) => Err(ConnectFailure::NoPort),
-            None => Err(ConnectFailure::NotConnected),
+            TunnelAnswer::Connected => Ok(tunnel),
+            TunnelAnswer::NotHere => Err(ConnectFailure::NotHere),
+            TunnelAnswer::NoPort => Err(ConnectFailure::NoPort),
         }
     }
 }
@@ -99,7 +104,11 @@ impl Gateway {
 pub(super) async fn accept(host: Host, tasks: TaskSet, request: PortRequest, mut tunnel: Tunnel) {
     let PortRequest { agent, epoch, port } = request;
     let result = connect_local(&host, &tasks, &agent, epoch, port).await;
-    let response = result.as_ref().err().copied().unwrap_or(TunnelAnswer::Connected);
+    let response = match &result {
+        Ok(_) => TunnelAnswer::Connected,
+        Err(refusal) => *refusal,
+    };
+
     if write(&mut tunnel, &response).await.is_ok()
         && let Ok(mut stream) = result
     {
@@ -113,7 +122,7 @@ pub(super) async fn relay_bytes(
     agent: &mut Tunnel,
 ) {
     // Errors are ignored, because either side may close at any time.
-    let _result = copy_bidirectional_with_sizes(client, agent, BUFFER_LEN, BUFFER_LEN).await;
+    let _ = copy_bidirectional_with_sizes(client, agent, BUFFER_LEN, BUFFER_LEN).await;
 }
 
 /// Connects to an instance on this node.
@@ -124,13 +133,16 @@ async fn connect_local(
     epoch: Epoch,
     port: AgentPort,
 ) -> Result<Tunnel, TunnelAnswer> {
+    // A hosted API lies behind a URL, and has no port on this node.
     if port == AgentPort::Models
         && let Some(stream) = host.connect_api(agent, epoch)
     {
         return Ok(Box::new(stream));
     }
+
     let ports = host.ports(agent, epoch).ok_or(TunnelAnswer::NotHere)?;
     host.mark_served(agent, epoch);
+
     let matching_port = match port {
         AgentPort::Http | AgentPort::Models => {
             ports.iter().find(|(_, protocol)| protocol.is_http())
@@ -144,9 +156,12 @@ async fn connect_local(
         }
     };
     let (number, protocol) = *matching_port.ok_or(TunnelAnswer::NoPort)?;
+
     let stream = connect(number).await.ok_or(TunnelAnswer::NotHere)?;
     // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
+
+    // Every connection to a model server passes the filter (G5).
     if protocol == PortProtocol::Openai {
         return Ok(filtered(stream, tasks));
     }
@@ -164,12 +179,14 @@ async fn connect_local(
 async fn connect(number: u16) -> Option<TcpStream> {
     let addresses: [SocketAddr; 2] =
         [(Ipv4Addr::LOCALHOST, number).into(), (Ipv6Addr::LOCALHOST, number).into()];
+
     for _ in 0..CONNECT_ATTEMPTS {
         let attempt = TcpStream::connect(addresses.as_slice());
         if let Ok(result) = timeout(LOCAL_CONNECT_TIMEOUT, attempt).await {
             return result.ok();
         }
     }
+
     None
 }
 

@@ -1,7 +1,11 @@
 //! Bodies of requests that an agent answers before it has read them, such as with status 413.
 //!
-//! Three things would lose that response: a `100 Continue` that the agent never sent, a failed
-//! write to the agent, and the reset with which a socket closes while the client still sends.
+//! A plain proxy would lose such an early response in three ways:
+//!
+//! - It would send a `100 Continue` that the agent never sent. `Upload` waits for the agent's.
+//! - A write to the agent would fail before the response is read. `LingeringStream` hides that.
+//! - The client's socket would close with a reset while the client still sends. `Upload` therefore
+//!   reads and discards the rest of the body.
 
 use std::{
     io, mem,
@@ -26,7 +30,7 @@ use tokio::{
     time::{Instant, timeout},
 };
 
-/// Wait for the `100 Continue` of an agent, which may ignore the expectation: that of curl.
+/// Maximum wait for the `100 Continue` of an agent, which may never send one. curl waits as long.
 const CONTINUE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time for which the rest of a refused body is discarded: `lingering_timeout` of nginx.
 const LINGER_TIME: Duration = Duration::from_secs(5);
@@ -45,6 +49,7 @@ struct Upload {
 #[derive(Debug)]
 pub(super) struct LingeringStream<S> {
     stream: S,
+    /// Time at which the first write failed.
     failed_at: Option<Instant>,
 }
 
@@ -53,15 +58,18 @@ pub(super) fn expect_early_response(request: &mut Request, tasks: &TaskSet) {
     if request.body().is_end_stream() {
         return;
     }
+
     let expectation = request.headers().get(header::EXPECT);
-    let waits =
+    let expects_continue =
         expectation.is_some_and(|text| text.as_bytes().eq_ignore_ascii_case(b"100-continue"));
-    let permission = waits.then(|| await_continue(request));
+    let permission = if expects_continue { Some(await_continue(request)) } else { None };
+
     let body = mem::take(request.body_mut());
     *request.body_mut() =
         Body::new(Upload { body, permission, has_ended: false, tasks: tasks.clone() });
 }
 
+/// Returns a future that is ready once the agent has sent `100 Continue`, or the wait times out.
 fn await_continue(request: &mut Request) -> BoxFuture<'static, ()> {
     let received = Arc::new(Notify::new());
     let sender = Arc::clone(&received);
@@ -70,8 +78,10 @@ fn await_continue(request: &mut Request) -> BoxFuture<'static, ()> {
             sender.notify_one();
         }
     });
+
     async move {
-        let _is_ignored = timeout(CONTINUE_TIMEOUT, received.notified()).await.is_err();
+        // If the agent ignores the expectation, the body is sent anyway.
+        let _ = timeout(CONTINUE_TIMEOUT, received.notified()).await;
     }
     .boxed()
 }
@@ -88,6 +98,7 @@ impl hyper::body::Body for Upload {
             ready!(permission.poll_unpin(context));
             self.permission = None;
         }
+
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
         self.has_ended = !matches!(frame, Some(Ok(_)));
         Poll::Ready(frame)
@@ -104,13 +115,17 @@ impl hyper::body::Body for Upload {
 
 impl Drop for Upload {
     fn drop(&mut self) {
-        if self.has_ended || self.permission.is_some() || self.body.is_end_stream() {
+        // Nothing needs discarding if the client has sent all, or still waits for `100 Continue`.
+        let is_complete = self.has_ended || self.body.is_end_stream();
+        if is_complete || self.permission.is_some() {
             return;
         }
+
         let mut body = mem::take(&mut self.body);
         let discard = async move { while let Some(Ok(_)) = body.frame().await {} };
         self.tasks.spawn(async move {
-            let _is_cut_off = timeout(LINGER_TIME, discard).await.is_err();
+            // A client that keeps sending for longer is cut off.
+            let _ = timeout(LINGER_TIME, discard).await;
         });
     }
 }
@@ -120,12 +135,13 @@ impl<S> LingeringStream<S> {
         Self { stream, failed_at: None }
     }
 
-    /// Returns the result of a write of `length` bytes, with success in place of an early failure.
+    /// Returns the result of a write of `length` bytes. For `LINGER_TIME` after the first failure,
+    /// a failed write counts as complete.
     fn forgive(&mut self, result: io::Result<usize>, length: usize) -> io::Result<usize> {
-        result.or_else(|error| {
-            let failed_at = self.failed_at.get_or_insert_with(Instant::now);
-            if failed_at.elapsed() < LINGER_TIME { Ok(length) } else { Err(error) }
-        })
+        let Err(error) = result else { return result };
+
+        let failed_at = self.failed_at.get_or_insert_with(Instant::now);
+        if failed_at.elapsed() < LINGER_TIME { Ok(length) } else { Err(error) }
     }
 }
 
@@ -155,7 +171,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
         parts: &[io::IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
         let result = ready!(Pin::new(&mut self.stream).poll_write_vectored(context, parts));
-        Poll::Ready(self.forgive(result, parts.iter().map(|part| part.len()).sum()))
+        let length = parts.iter().map(|part| part.len()).sum();
+        Poll::Ready(self.forgive(result, length))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -168,6 +185,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let result = ready!(Pin::new(&mut self.stream).poll_shutdown(context));
+        // A shutdown is forgiven like a write of no bytes.
         Poll::Ready(self.forgive(result.map(|()| 0), 0).map(drop))
     }
 }

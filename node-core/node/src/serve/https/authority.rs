@@ -1,6 +1,8 @@
-//! X.509 certificates (RFC 5280): that of the authority, and those that it signs.
+//! Creates the certificate authority of a cluster, and signs X.509 certificates (RFC 5280) with it.
 //!
-//! Keys are ECDSA on P-256, since browsers accept no certificates with Ed25519.
+//! A person installs the authority's certificate once on each device, which then trusts the
+//! certificates of all members. Keys are ECDSA on P-256, since browsers accept no certificates with
+//! Ed25519.
 
 use std::{collections::BTreeSet, io, time::Duration};
 
@@ -21,8 +23,8 @@ use crate::base::requests::AskError;
 
 /// Length of a day.
 pub(super) const DAY: Duration = Duration::from_hours(24);
-/// Lifetime of an authority. It exceeds that of any phone, since a new authority has to be installed
-/// by hand.
+/// Lifetime of an authority. It is longer than any phone lasts, because a new authority has to be
+/// installed by hand.
 const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(20 * 365);
 /// Lifetime of a member's certificate: the time for which all admins may be away, and for which a
 /// removed member can still pose as an agent.
@@ -74,7 +76,8 @@ pub(crate) enum AuthorityError {
     Node(#[from] AskError),
 }
 
-/// Creates an authority for the private domains and `further_domains`, and its key in PKCS #8.
+/// Creates an authority for the private domains and `further_domains`. Returns it together with its
+/// private key in PKCS #8.
 pub(super) fn create(
     id: u64,
     further_domains: &[String],
@@ -89,16 +92,19 @@ pub(super) fn create(
     if !now.is_set() {
         return Err(AuthorityError::Clock);
     }
+
     let mut domains = PRIVATE_DOMAINS.map(str::to_owned).to_vec();
     for domain in further_domains {
         if !domains.contains(domain) {
             domains.push(domain.clone());
         }
     }
+
     // Devices find an issuer by its name, so two authorities must not share one.
     let name = format!("Covey {:08x}", id >> 32);
     let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
     let certificate = authority_params(&name, &domains, now).self_signed(&key)?.der().to_vec();
+
     Ok((TlsAuthority { id, name, domains, created: now, certificate }, key.serialize_der()))
 }
 
@@ -111,11 +117,13 @@ pub(super) fn issue(
 ) -> Result<IssuedCertificate, rcgen::Error> {
     let issuer_params = authority_params(&authority.name, &authority.domains, authority.created);
     let issuer = Issuer::new(issuer_params, KeyPair::try_from(authority_key)?);
+
     let mut params = CertificateParams::new(Vec::from_iter(hosts))?;
     describe(&mut params, "Covey computer", now, LIFETIME);
     params.is_ca = IsCa::ExplicitNoCa;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.use_authority_key_identifier_extension = true;
+
     let key = KeyPair::generate_for(&PKCS_ECDSA_P256_SHA256)?;
     let certificate = params.signed_by(&key, &issuer)?.der().to_vec();
     Ok(IssuedCertificate {
@@ -140,17 +148,21 @@ pub(crate) fn to_pem(certificate: &[u8]) -> String {
     format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n"))
 }
 
+/// Returns the parameters of an authority that can sign only for `domains` (T2).
 fn authority_params(name: &str, domains: &[String], created: Wall) -> CertificateParams {
     let mut params = CertificateParams::default();
     describe(&mut params, name, created, AUTHORITY_LIFETIME);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    // A kind of name that no constraint mentions is unrestricted (RFC 5280, section 4.2.1.10).
+
+    // A kind of name that no constraint mentions is unrestricted (RFC 5280, section 4.2.1.10), so
+    // IP addresses have to be excluded explicitly.
     let all_addresses = [CidrSubnet::V4([0; 4], [0; 4]), CidrSubnet::V6([0; 16], [0; 16])];
     params.name_constraints = Some(NameConstraints {
         permitted_subtrees: domains.iter().cloned().map(GeneralSubtree::DnsName).collect(),
         excluded_subtrees: all_addresses.map(GeneralSubtree::IpAddress).to_vec(),
     });
+
     params
 }
 
@@ -159,9 +171,11 @@ fn describe(params: &mut CertificateParams, name: &str, now: Wall, lifetime: Dur
     /// Start of the year 9000, in seconds. The dates of the library end with the year 9999.
     const LATEST_START: u64 = 221_845_392_000;
 
-    let start = date_time_ymd(1970, 1, 1) + Duration::from_secs((now.0 / 1_000).min(LATEST_START));
+    let unix_seconds = (now.0 / 1_000).min(LATEST_START);
+    let start = date_time_ymd(1970, 1, 1) + Duration::from_secs(unix_seconds);
     params.not_before = start - DAY;
     params.not_after = start + lifetime;
+
     params.distinguished_name.push(DnType::CommonName, name);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
 }

@@ -1,4 +1,8 @@
-//! Certificates that this node shows, and the choice among them.
+//! Certificates that this node presents to clients, and the choice among them.
+//!
+//! There are two kinds. The *issued* certificate comes from an admin, under the authority of the
+//! cluster. An *own* certificate is one that a person has added, for example from a public
+//! authority; it is stored in a secret of the cluster, together with its key.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -52,7 +56,7 @@ pub(crate) struct Certificates {
     pub(crate) authority: Option<Arc<TlsAuthority>>,
     /// Certificate that an admin has issued to this node under the present authority.
     pub(crate) issued: Option<ServerCertificate>,
-    /// Certificates of people that this node can read, by their secrets.
+    /// Certificates that people have added and this node can read, by the names of their secrets.
     pub(crate) own: BTreeMap<SecretName, ServerCertificate>,
     /// Names of the agents that are open to the local network.
     pub(crate) agent_hosts: BTreeSet<String>,
@@ -61,13 +65,18 @@ pub(crate) struct Certificates {
 }
 
 impl ServerCertificate {
-    /// Parses a chain and its key, in any order of the two.
+    /// Parses a text with a chain and its key, in either order.
     pub(crate) fn from_pem(text: &str) -> Result<Self, CertificateError> {
-        let chain = CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<Vec<_>, _>>();
-        let chain = chain.ok().filter(|chain| !chain.is_empty());
-        let chain = chain.ok_or(CertificateError::NoCertificate)?;
-        let key = PrivateKeyDer::from_pem_slice(text.as_bytes());
-        Self::new(chain, key.map_err(|_| CertificateError::NoKey)?)
+        let chain = CertificateDer::pem_slice_iter(text.as_bytes())
+            .collect::<Result<Vec<_>, _>>()
+            .map_err(|_| CertificateError::NoCertificate)?;
+        if chain.is_empty() {
+            return Err(CertificateError::NoCertificate);
+        }
+
+        let key =
+            PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| CertificateError::NoKey)?;
+        Self::new(chain, key)
     }
 
     pub(super) fn from_issued(issued: &IssuedCertificate) -> Result<Self, CertificateError> {
@@ -84,17 +93,21 @@ impl ServerCertificate {
         if hosts.is_empty() {
             return Err(CertificateError::NoHost);
         }
-        let key = CertifiedKey::from_der(chain, key, &super::crypto_provider());
-        Ok(Self { hosts, expires, key: Arc::new(key.map_err(|_| CertificateError::WrongKey)?) })
+
+        let certified_key = CertifiedKey::from_der(chain, key, &super::crypto_provider())
+            .map_err(|_| CertificateError::WrongKey)?;
+        Ok(Self { hosts, expires, key: Arc::new(certified_key) })
     }
 
-    /// Returns `true` if the certificate names `host`, which is in lower case. A wildcard stands for
-    /// one label (RFC 9525, section 6.3).
+    /// Returns `true` if the certificate names `host`, which is in lower case.
     fn covers(&self, host: &str) -> bool {
-        self.hosts.contains(host)
-            || host
-                .split_once('.')
-                .is_some_and(|(_, rest)| self.hosts.contains(&format!("*.{rest}")))
+        if self.hosts.contains(host) {
+            return true;
+        }
+
+        // A wildcard stands for exactly one label (RFC 9525, section 6.3).
+        let Some((_label, parent)) = host.split_once('.') else { return false };
+        self.hosts.contains(&format!("*.{parent}"))
     }
 }
 
@@ -104,19 +117,27 @@ impl Certificates {
         self.authority.is_some() || !self.own.is_empty()
     }
 
-    /// Returns the certificate for `host`: that of a person which lasts longest, or else the issued
-    /// one. An expired certificate comes last. Operators can read the keys of people's certificates,
-    /// so a panel never uses one.
+    /// Returns the certificate for `host`. A person's certificate is preferred to the issued
+    /// certificate, unless it has expired.
     pub(crate) fn for_host(&self, host: &str, now: Wall) -> Option<&ServerCertificate> {
-        let own = self.own.values().filter(|own| own.covers(host) && !is_reserved(host));
-        let own = own.max_by_key(|own| own.expires);
         let issued = self.issued.as_ref().filter(|issued| issued.covers(host));
-        own.filter(|own| own.expires > now).or(issued).or(own)
+        // Operators can read the keys of people's certificates, so a panel never uses them.
+        if is_reserved(host) {
+            return issued;
+        }
+
+        let longest_lasting =
+            self.own.values().filter(|own| own.covers(host)).max_by_key(|own| own.expires);
+        match longest_lasting {
+            Some(own) if own.expires > now => Some(own),
+            expired => issued.or(expired),
+        }
     }
 }
 
-/// Returns the secret for a person's certificate. The name follows from the first host, so a renewed
-/// certificate replaces the former one. `None` if that host is too long for a name.
+/// Returns the name of the secret for a person's certificate, or `None` if it would be too long.
+///
+/// The name follows from the first host, so a renewed certificate replaces its predecessor.
 pub(crate) fn own_secret(certificate: &ServerCertificate) -> Option<SecretName> {
     let host = certificate.hosts.first()?.replace('*', "wildcard");
     SecretName::new(&format!("{SECRET_PREFIX}{host}{SECRET_SUFFIX}")).ok()
@@ -131,12 +152,15 @@ pub(super) fn is_own_secret(name: &SecretName) -> bool {
 fn read(certificate: &CertificateDer<'_>) -> Option<(BTreeSet<String>, Wall)> {
     let certificate = EndEntityCert::try_from(certificate).ok()?;
     let hosts = certificate.valid_dns_names().map(str::to_ascii_lowercase).collect();
-    // The library reveals the end of the validity only in the error for a later time.
+
+    // webpki reveals the end of the validity only in the error for an expired certificate, so the
+    // certificate is verified at a time when it must have expired.
     let end_of_time = UnixTime::since_unix_epoch(Duration::MAX);
     let usage = KeyUsage::server_auth();
     let error =
         certificate.verify_for_usage(&[], &[], &[], end_of_time, usage, None, None).err()?;
     let webpki::Error::CertExpired { not_after, .. } = error else { return None };
+
     Some((hosts, Wall(not_after.as_secs().saturating_mul(1_000))))
 }
 

@@ -1,4 +1,7 @@
 //! Browsers on other devices that may open the panel of this node, and their pairing.
+//!
+//! A person begins a pairing on this computer, and gets a code that is valid once and for a short
+//! time. The browser on the device exchanges this code for a lasting key, which carries its role.
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
@@ -38,6 +41,7 @@ pub(crate) struct Devices {
     pairings: Arc<Mutex<BTreeMap<Name, DevicePairing>>>,
 }
 
+/// Pairing whose code has not been used yet.
 #[derive(Debug)]
 struct DevicePairing {
     /// Hash of the code; hashes are compared in constant time.
@@ -70,29 +74,37 @@ impl Devices {
         if self.keys.list()?.iter().any(|key| key.name == name) {
             return Err(KeyFileError::Exists(DeviceRole::HOLDER, name));
         }
+
         let code = hex(&entropy::bytes::<16>()?);
         let now = Instant::now();
         let digest = blake3::hash(code.as_bytes());
+
         let mut pairings = self.pairings.lock();
         pairings.retain(|_, pairing| pairing.ends > now);
         pairings.insert(name, DevicePairing { digest, role, ends: now + Self::PAIRING_TIME });
+
         Ok(code)
     }
 
-    /// Consumes a code, and returns the secret key of the device; `None` for an invalid code. Blocks
-    /// on the disk if the code is valid.
+    /// Consumes a code, and returns the secret key of the device; `None` for an invalid code.
+    /// Blocks on the disk if the code is valid.
     pub(crate) fn finish_pairing(&self, code: &str) -> Result<Option<String>, KeyFileError> {
         let digest = blake3::hash(code.as_bytes());
+
         // The lock is held to the end, so that a revocation finds either the code or the key.
         let mut pairings = self.pairings.lock();
         let now = Instant::now();
-        let found = pairings.iter().find(|(_, open)| open.digest == digest && open.ends > now);
-        let Some((name, role)) = found.map(|(name, open)| (name.clone(), open.role)) else {
-            return Ok(None);
-        };
+        let found =
+            pairings.iter().find(|(_, pairing)| pairing.digest == digest && pairing.ends > now);
+        let Some((name, pairing)) = found else { return Ok(None) };
+        let name = name.clone();
+        let role = pairing.role;
+
+        // The code is consumed last, so that it stays valid if the key cannot be stored.
         let key = self.keys.add(name.clone(), role)?;
         pairings.remove(&name);
         tracing::info!(device = %name, ?role, "device paired");
+
         Ok(Some(key))
     }
 

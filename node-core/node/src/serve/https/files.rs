@@ -1,4 +1,7 @@
-//! Private keys on the disk: that of the authority on an admin, and that of this node's certificate.
+//! Private keys for HTTPS on the disk.
+//!
+//! Every node stores its issued certificate together with the key. An admin also stores the key of
+//! the cluster's authority, in a file that is named after the cluster and the authority.
 
 use std::{
     fs, io,
@@ -19,7 +22,9 @@ const KEY_EXTENSION: &str = "key";
 
 /// Folder of the keys; cheap to clone.
 #[derive(Clone, Debug)]
-pub(super) struct TlsFiles(Arc<Path>);
+pub(super) struct TlsFiles {
+    folder: Arc<Path>,
+}
 
 /// Identifies the key of an authority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,12 +41,12 @@ impl KeyName {
 
 impl TlsFiles {
     pub(super) fn new(folder: PathBuf) -> Self {
-        Self(folder.into())
+        Self { folder: folder.into() }
     }
 
     /// Returns the key of an authority; `None` if this node cannot read one.
     pub(super) async fn read_key(&self, name: KeyName) -> Option<Vec<u8>> {
-        tokio::fs::read(self.0.join(name.file_name())).await.ok()
+        tokio::fs::read(self.folder.join(name.file_name())).await.ok()
     }
 
     pub(super) async fn write_key(&self, name: KeyName, key: Vec<u8>) -> io::Result<()> {
@@ -50,28 +55,14 @@ impl TlsFiles {
 
     /// Deletes the keys of authorities, except the files whose names begin with `kept_prefix`.
     pub(super) async fn delete_keys(&self, kept_prefix: Option<String>) -> io::Result<()> {
-        let folder = Arc::clone(&self.0);
-        let delete = move || -> io::Result<()> {
-            let entries = match fs::read_dir(&folder) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-                result => result?,
-            };
-            for entry in entries {
-                let entry = entry?;
-                let name = entry.file_name().to_string_lossy().into_owned();
-                let is_kept = kept_prefix.as_deref().is_some_and(|prefix| name.starts_with(prefix));
-                if name.ends_with(KEY_EXTENSION) && !is_kept {
-                    fs::remove_file(entry.path())?;
-                }
-            }
-            Ok(())
-        };
-        spawn_blocking(delete).await?
+        let folder = Arc::clone(&self.folder);
+        spawn_blocking(move || delete_key_files(&folder, kept_prefix.as_deref())).await?
     }
 
-    /// Returns the stored certificate; `None` if there is none, or a damaged one.
+    /// Returns the stored certificate; `None` if the file is missing or damaged.
     pub(super) async fn read_issued(&self) -> Option<IssuedCertificate> {
-        wire::from_bytes(&tokio::fs::read(self.0.join(ISSUED)).await.ok()?).ok()
+        let bytes = tokio::fs::read(self.folder.join(ISSUED)).await.ok()?;
+        wire::from_bytes(&bytes).ok()
     }
 
     pub(super) async fn write_issued(&self, issued: &IssuedCertificate) -> io::Result<()> {
@@ -79,12 +70,35 @@ impl TlsFiles {
         self.write(ISSUED.to_owned(), bytes).await
     }
 
+    /// Replaces a file that only this user can read, and creates the folder if necessary.
     async fn write(&self, name: String, bytes: Vec<u8>) -> io::Result<()> {
-        let path = Arc::clone(&self.0);
-        let write = move || {
+        let path = Arc::clone(&self.folder);
+        spawn_blocking(move || {
             folder::create_private(&path)?;
             volume::replace_private(&path.join(name), &bytes)
-        };
-        spawn_blocking(write).await?
+        })
+        .await?
     }
+}
+
+/// Blocking part of `TlsFiles::delete_keys`.
+fn delete_key_files(folder: &Path, kept_prefix: Option<&str>) -> io::Result<()> {
+    let entries = match fs::read_dir(folder) {
+        Ok(entries) => entries,
+        // The folder is created only with its first file.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(error),
+    };
+
+    for entry in entries {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_kept = kept_prefix.is_some_and(|prefix| name.starts_with(prefix));
+        if name.ends_with(KEY_EXTENSION) && !is_kept {
+            fs::remove_file(entry.path())?;
+            tracing::info!("key of a certificate authority deleted");
+        }
+    }
+
+    Ok(())
 }

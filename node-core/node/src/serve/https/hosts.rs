@@ -1,4 +1,8 @@
 //! Host names in the certificates that admins issue.
+//!
+//! A member's certificate names its own panel, such as `covey-0123456789abcdef.local`, and the
+//! agents that are open to the local network. The names of panels are reserved, so that no member
+//! can obtain a certificate for another member's panel by giving its name to an agent (T3).
 
 use std::collections::BTreeSet;
 
@@ -24,7 +28,8 @@ const MAX_AGENT_HOSTS: usize = 200;
 
 /// Returns the first label of the names of a member's panel.
 pub(super) fn panel_label(node: NodeId) -> String {
-    format!("{PANEL_PREFIX}{}", hex(node.0.get(..PANEL_ID_LEN).unwrap_or_default()))
+    let id_start = node.0.get(..PANEL_ID_LEN).unwrap_or_default();
+    format!("{PANEL_PREFIX}{}", hex(id_start))
 }
 
 /// Returns the name of a member's panel in multicast DNS.
@@ -34,34 +39,38 @@ pub(crate) fn panel_host(node: NodeId) -> String {
 
 /// Returns `true` if `host` is a name of the panel of `node`.
 pub(super) fn is_panel_of(node: NodeId, host: &str) -> bool {
-    host.starts_with(PANEL_PREFIX)
-        && host.split_once('.').is_some_and(|(label, domain)| {
-            label == panel_label(node) && PRIVATE_DOMAINS.contains(&domain)
-        })
+    let Some((label, domain)) = host.split_once('.') else { return false };
+
+    label.starts_with(PANEL_PREFIX)
+        && label == panel_label(node)
+        && PRIVATE_DOMAINS.contains(&domain)
 }
 
 /// Returns `true` if `host`, in lower case, is a name of some member's panel, or a wildcard that
 /// covers such names.
 pub(super) fn is_reserved(host: &str) -> bool {
-    let is_panel = |label: &str| {
-        label.strip_prefix(PANEL_PREFIX).is_some_and(|id| {
-            id.len() == 2 * PANEL_ID_LEN && id.bytes().all(|byte| byte.is_ascii_hexdigit())
-        })
-    };
-    host.split_once('.').is_some_and(|(label, domain)| {
-        (label == "*" || is_panel(label)) && PRIVATE_DOMAINS.contains(&domain)
-    })
+    let Some((label, domain)) = host.split_once('.') else { return false };
+
+    (label == "*" || is_panel_label(label)) && PRIVATE_DOMAINS.contains(&domain)
+}
+
+/// Whether `label` could be the `panel_label` of some node.
+fn is_panel_label(label: &str) -> bool {
+    let Some(id) = label.strip_prefix(PANEL_PREFIX) else { return false };
+
+    id.len() == 2 * PANEL_ID_LEN && id.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 /// Returns `true` for a name in lower case that a certificate may contain (RFC 1123, section 2.1).
 pub(super) fn is_dns_name(name: &str) -> bool {
-    let is_label = |label: &str| {
-        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-        (1..=63).contains(&label.len())
-            && label.chars().all(is_allowed)
-            && label.trim_matches('-') == label
-    };
-    name.len() <= 253 && name.split('.').all(is_label)
+    name.len() <= 253 && name.split('.').all(is_dns_label)
+}
+
+fn is_dns_label(label: &str) -> bool {
+    (1..=63).contains(&label.len())
+        && label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
+        && !label.starts_with('-')
+        && !label.ends_with('-')
 }
 
 /// Returns the host names of the agents that are open to the local network.
@@ -75,29 +84,40 @@ pub(super) fn agent_hosts(node: &Node) -> BTreeSet<String> {
             hosts.extend(port.hosts.iter().cloned());
         }
     }
+
     hosts
 }
 
-/// Returns the names that `member` gets in its certificate, by the state of `node`.
+/// Returns the names that `member` gets in its certificate, according to the state of `node`.
 pub(super) fn hosts_of(node: &Node, member: NodeId, domains: &[String]) -> BTreeSet<String> {
     let serves_agents = node.members().any(|(id, role, _)| id == member && role >= Role::Worker);
-    select(member, if serves_agents { agent_hosts(node) } else { BTreeSet::new() }, domains)
+    let served_hosts = if serves_agents { agent_hosts(node) } else { BTreeSet::new() };
+    select(member, served_hosts, domains)
 }
 
 /// Returns the names of the panel of `member`, and those of `agent_hosts` that an authority for
 /// `domains` may sign. A single name beyond its constraints would void the whole certificate.
 fn select(member: NodeId, agent_hosts: BTreeSet<String>, domains: &[String]) -> BTreeSet<String> {
-    let may_sign = |host: &String| {
-        let name = host.strip_prefix("*.").unwrap_or(host);
-        let is_within = |domain: &String| {
-            let labels = name.strip_suffix(domain.as_str());
-            labels.is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
-        };
-        is_dns_name(name) && !is_reserved(host) && domains.iter().any(is_within)
-    };
     let label = panel_label(member);
     let panel_hosts = PRIVATE_DOMAINS.map(|domain| format!("{label}.{domain}"));
-    agent_hosts.into_iter().filter(may_sign).take(MAX_AGENT_HOSTS).chain(panel_hosts).collect()
+
+    agent_hosts
+        .into_iter()
+        .filter(|host| may_sign(host, domains))
+        .take(MAX_AGENT_HOSTS)
+        .chain(panel_hosts)
+        .collect()
+}
+
+/// Whether an authority for `domains` may sign the host name of an agent, which may be a wildcard.
+fn may_sign(host: &str, domains: &[String]) -> bool {
+    let name = host.strip_prefix("*.").unwrap_or(host);
+    is_dns_name(name) && !is_reserved(host) && domains.iter().any(|domain| is_within(name, domain))
+}
+
+/// Whether `name` is `domain` itself, or one of its subdomains.
+fn is_within(name: &str, domain: &str) -> bool {
+    name.strip_suffix(domain).is_some_and(|labels| labels.is_empty() || labels.ends_with('.'))
 }
 
 #[cfg(test)]

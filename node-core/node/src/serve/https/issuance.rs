@@ -1,8 +1,12 @@
-//! Answers of an admin: a certificate for any member, and the key of the authority for an admin.
+//! Queries that an admin answers: a certificate for any member, and the key of the authority for
+//! another admin.
+//!
+//! `renewal` sends these queries. Every node registers the handlers, but only a node that has the
+//! authority's key on its disk can answer.
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, Node};
+use covey_node_logic::Command;
 use covey_os::clock;
 use covey_types::{NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
@@ -41,41 +45,56 @@ impl PeerQuery for AuthorityKeyQuery {
     type Response = Vec<u8>;
 }
 
-/// Answers the queries of this module.
+/// Parts of the node that answer the queries; cheap to clone.
+#[derive(Clone)]
+struct CertificateIssuer {
+    requests: RequestQueue,
+    files: TlsFiles,
+}
+
+/// Registers the handlers for the queries of this module.
 pub(super) fn register(rpc: &NodeRpc, requests: &RequestQueue, files: &TlsFiles) {
-    let state = (requests.clone(), files.clone());
-    rpc.register(move |member, _: CertificateQuery| issue(state.clone(), member));
-    let state = (requests.clone(), files.clone());
+    let issuer = CertificateIssuer { requests: requests.clone(), files: files.clone() };
+    let key_holder = issuer.clone();
+
+    rpc.register(move |member, _: CertificateQuery| issuer.clone().issue(member));
     rpc.register(move |admin, query: AuthorityKeyQuery| {
-        hand_out_key(state.clone(), admin, query.authority)
+        key_holder.clone().hand_out_key(admin, query.authority)
     });
 }
 
-async fn issue(
-    (requests, files): (RequestQueue, TlsFiles),
-    member: NodeId,
-) -> Option<IssuedCertificate> {
-    let read = move |node: &Node| {
-        let authority = node.tls_authority()?;
-        let hosts = hosts_of(node, member, &authority.domains);
-        Some((KeyName { cluster: node.cluster(), authority: authority.id }, authority, hosts))
-    };
-    let (name, authority, hosts) = requests.read(read).await.ok()??;
-    let key = files.read_key(name).await?;
-    let result = authority::issue(&authority, &key, hosts, clock::wall());
-    result.inspect_err(|error| tracing::warn!(%error, "cannot issue a certificate")).ok()
-}
+impl CertificateIssuer {
+    /// Signs a certificate for `member`. Returns `None` if the cluster has no authority, or this
+    /// node lacks its key.
+    async fn issue(self, member: NodeId) -> Option<IssuedCertificate> {
+        let lookup = self.requests.read(move |node| {
+            let authority = node.tls_authority()?;
+            let hosts = hosts_of(node, member, &authority.domains);
+            Some((node.cluster(), authority, hosts))
+        });
+        let Ok(Some((cluster, authority, hosts))) = lookup.await else { return None };
+        let key = self.files.read_key(KeyName { cluster, authority: authority.id }).await?;
 
-async fn hand_out_key(
-    (requests, files): (RequestQueue, TlsFiles),
-    admin: NodeId,
-    authority: u64,
-) -> Option<Vec<u8>> {
-    let read = |node: &Node| (node.id(), node.cluster());
-    let (me, cluster) = requests.read(read).await.ok()?;
-    let key = files.read_key(KeyName { cluster, authority }).await?;
-    requests.command(me, Command::AddTlsKeyHolder { authority, node: admin }).await.ok()?;
-    Some(key)
+        match authority::issue(&authority, &key, hosts, clock::wall()) {
+            Ok(certificate) => Some(certificate),
+            Err(error) => {
+                tracing::warn!(%error, "cannot issue a certificate");
+                None
+            }
+        }
+    }
+
+    /// Returns the key of an authority for another admin, if this node has the key.
+    async fn hand_out_key(self, admin: NodeId, authority: u64) -> Option<Vec<u8>> {
+        let (me, cluster) = self.requests.read(|node| (node.id(), node.cluster())).await.ok()?;
+        let key = self.files.read_key(KeyName { cluster, authority }).await?;
+
+        // The admin is recorded as a holder before the key leaves this node (T1).
+        let command = Command::AddTlsKeyHolder { authority, node: admin };
+        self.requests.command(me, command).await.ok()?;
+
+        Some(key)
+    }
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
 //! Port for HTTPS: open while the cluster has a certificate and this computer is at home.
+//!
+//! This module opens the port, announces the name of the panel by mDNS, and picks the certificate
+//! for each handshake. The gateway then serves the connections.
 
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
@@ -25,7 +28,8 @@ use crate::{
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Keeps the panel on offer until it is dropped. The routes keep the node running.
+/// Guard that withdraws the panel when it is dropped. This matters at shutdown, because the routes
+/// of the panel keep the node running.
 #[derive(Debug)]
 pub(crate) struct PanelOffer(watch::Sender<Option<Router>>);
 
@@ -34,22 +38,29 @@ pub(crate) struct PanelOffer(watch::Sender<Option<Router>>);
 struct CertificateChoice(watch::Receiver<Certificates>);
 
 /// Starts and stops the server, and the announcement of this computer's name.
-pub(super) async fn run(base: Base, (https, gateway): (Https, Gateway)) {
+pub(super) async fn run(base: Base, https: Https, gateway: Gateway) {
     let mut certificates = https.certificates.subscribe();
     let mut homes = gateway.homes();
+    // Dropping either task stops it.
     let mut server: Option<Task> = None;
     let mut announcer: Option<Task> = None;
+
     loop {
         let is_at_home = !homes.borrow_and_update().is_empty();
         let is_set_up = certificates.borrow_and_update().is_set_up();
+
         if !is_at_home || !is_set_up {
             server = None;
             *https.port_fault.lock() = None;
         } else if server.is_none() {
-            let state = (https.clone(), gateway.clone());
-            let task = base.supervisor.supervise("HTTPS server", move || serve(state.clone()));
+            let https = https.clone();
+            let gateway = gateway.clone();
+            let task = base
+                .supervisor
+                .supervise("HTTPS server", move || serve(https.clone(), gateway.clone()));
             server = Some(Task::spawn(task));
         }
+
         if !is_at_home || !https.has_authority() {
             announcer = None;
         } else if announcer.is_none() {
@@ -57,6 +68,7 @@ pub(super) async fn run(base: Base, (https, gateway): (Https, Gateway)) {
             let task = base.supervisor.supervise("panel name", move || announce(state.clone()));
             announcer = Some(Task::spawn(task));
         }
+
         // This task owns both senders, so neither channel closes.
         tokio::select! {
             _ = certificates.changed() => {}
@@ -65,6 +77,7 @@ pub(super) async fn run(base: Base, (https, gateway): (Https, Gateway)) {
     }
 }
 
+/// Announces the name of this node's panel, until the task is aborted.
 async fn announce(base: Base) {
     if let Ok(name) = Name::new(&panel_label(base.id)) {
         base.net.announce(&name, Port::HTTPS).await;
@@ -72,21 +85,30 @@ async fn announce(base: Base) {
     std::future::pending::<()>().await;
 }
 
-async fn serve((https, gateway): (Https, Gateway)) {
+/// Opens the port once it is free, and serves it until the task is aborted.
+async fn serve(https: Https, gateway: Gateway) {
     let (listener, config) = loop {
-        let config = server_config(&https).map_err(|error| error.to_string());
-        let listener = TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::HTTPS)).await;
-        match (listener.map_err(|error| error.to_string()), config) {
-            (Ok(listener), Ok(config)) => break (listener, config),
-            (Err(reason), _) | (_, Err(reason)) => {
+        match open_port(&https).await {
+            Ok(opened) => break opened,
+            Err(reason) => {
                 let fault = format!("Port {} cannot be opened: {reason}.", Port::HTTPS);
                 *https.port_fault.lock() = Some(fault);
             }
         }
         sleep(BIND_INTERVAL).await;
     };
+
     *https.port_fault.lock() = None;
     gateway.serve_tls(listener, Arc::new(config).into(), https).await;
+}
+
+/// Binds the port and configures TLS. The error is a text for people.
+async fn open_port(https: &Https) -> Result<(TcpListener, ServerConfig), String> {
+    let address = (Ipv4Addr::UNSPECIFIED, Port::HTTPS);
+    let listener = TcpListener::bind(address).await.map_err(|error| error.to_string())?;
+    let config = server_config(https).map_err(|error| error.to_string())?;
+
+    Ok((listener, config))
 }
 
 fn server_config(https: &Https) -> Result<ServerConfig, rustls::Error> {
@@ -94,6 +116,7 @@ fn server_config(https: &Https) -> Result<ServerConfig, rustls::Error> {
         .with_safe_default_protocol_versions()?
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(CertificateChoice(https.certificates.subscribe())));
+
     // A connection from the LAN carries one request at a time, so a browser is faster with its six
     // connections of HTTP/1.1. Clients of gRPC offer HTTP/2 alone.
     config.alpn_protocols = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
@@ -111,6 +134,7 @@ impl Https {
     pub(crate) fn panel_withdrawn(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut panel = self.panel.subscribe();
         let mut certificates = self.certificates.subscribe();
+
         async move {
             // An error means that the node has stopped.
             let is_withdrawn = async { panel.wait_for(Option::is_none).await.is_ok() };
@@ -133,9 +157,12 @@ impl TlsSite for Https {
         if !is_panel_of(self.id, host) {
             return None;
         }
-        let routes = self.panel.borrow().clone().filter(|_| self.has_authority());
-        let unavailable = async || StatusCode::SERVICE_UNAVAILABLE;
-        Some(routes.unwrap_or_else(|| Router::new().fallback(unavailable)))
+
+        match self.panel.borrow().clone() {
+            Some(routes) if self.has_authority() => Some(routes),
+            // The name stays reserved for the panel, so the request must not go to an agent.
+            _ => Some(Router::new().fallback(async || StatusCode::SERVICE_UNAVAILABLE)),
+        }
     }
 
     fn plain_response(&self, path: &str) -> Response {
@@ -147,8 +174,11 @@ impl ResolvesServerCert for CertificateChoice {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let state = self.0.borrow();
         let chosen = hello.server_name().and_then(|host| state.for_host(host, clock::wall()));
-        // With a certificate for other names, a browser explains the fault; without one it cannot.
-        chosen.or(state.issued.as_ref()).map(|certificate| Arc::clone(&certificate.key))
+
+        // Given a certificate for other names, a browser explains the fault. Without any
+        // certificate it cannot.
+        let certificate = chosen.or(state.issued.as_ref())?;
+        Some(Arc::clone(&certificate.key))
     }
 }
 

@@ -1,4 +1,8 @@
 //! Keeps the certificates of this node in step with the cluster.
+//!
+//! Every few seconds the node compares what it should have, its `Demand`, with what it has. It asks
+//! the admins for a new certificate if its own is a day old or has the wrong names, and an admin
+//! also fetches the key of the authority. The result is published as `Certificates`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -42,63 +46,95 @@ const GRACE_PERIOD: Duration = Duration::from_mins(2);
 /// State between two checks.
 #[derive(Debug, Default)]
 pub(super) struct RenewalState {
+    /// Certificate from an admin, as it is stored and in parsed form.
     issued: Option<(IssuedCertificate, ServerCertificate)>,
     /// Start of the time in which the issued certificate has not sufficed.
     lacking_since: Option<Instant>,
 }
 
-/// Part of the node's state that decides about its certificates.
+/// Part of the node's state that determines which keys and certificates it should have.
 struct Demand {
     cluster: ClusterId,
     is_admin: bool,
     authority: Option<Arc<TlsAuthority>>,
-    /// Start of the names of the key files that this node may keep.
+    /// Prefix of the names of the key files that this node may keep; `None` to delete all keys.
     kept_keys: Option<String>,
     /// Reachable admins, beginning with this node if it is one.
     admins: Vec<NodeId>,
     /// Names that the issued certificate should have.
     hosts: BTreeSet<String>,
     agent_hosts: BTreeSet<String>,
+    /// Secrets with the certificates that people have added.
     own: Vec<(SecretName, SecretValue)>,
 }
 
 impl Demand {
     fn read(node: &Node) -> Self {
-        let me = node.id();
-        let cluster = node.cluster();
         let authority = node.tls_authority();
-        let admins = node
-            .members()
-            .filter(|(id, role, state)| *role == Role::Admin && (*id == me || state.is_present()));
-        let mut admins: Vec<NodeId> = admins.map(|(id, ..)| id).collect();
-        admins.sort_by_key(|id| *id != me);
-        let is_admin = admins.first() == Some(&me);
-        let was_written = node.shared().stamp(&SharedKey::TlsAuthority).is_some();
-        let kept_keys = match &authority {
-            Some(authority) => Some(KeyName { cluster, authority: authority.id }.file_name()),
-            // A node that has lost its database learns the authority again from the members.
-            None => (!was_written).then(|| cluster.to_string()),
-        };
-        let secrets = node.shared().iter().filter_map(|entry| match entry {
-            (SharedKey::Secret(name), SharedValue::Secret(_)) if is_own_secret(name) => Some(name),
-            _ => None,
-        });
-        let own: Vec<_> = secrets
-            .flat_map(|name| node.open_secrets(std::slice::from_ref(name)).unwrap_or_default())
-            .collect();
+        let admins = reachable_admins(node);
+        let is_admin = admins.first() == Some(&node.id());
+        let kept_keys = if is_admin { kept_key_prefix(node, authority.as_deref()) } else { None };
+
+        let own = open_own_secrets(node);
         let is_set_up = authority.is_some() || !own.is_empty();
-        let hosts = authority.as_ref().map(|authority| hosts_of(node, me, &authority.domains));
+        let hosts = match &authority {
+            Some(authority) => hosts_of(node, node.id(), &authority.domains),
+            None => BTreeSet::new(),
+        };
+
         Self {
-            cluster,
+            cluster: node.cluster(),
             is_admin,
             authority,
-            kept_keys: kept_keys.filter(|_| is_admin),
+            kept_keys,
             admins,
-            hosts: hosts.unwrap_or_default(),
+            hosts,
             agent_hosts: if is_set_up { agent_hosts(node) } else { BTreeSet::new() },
             own,
         }
     }
+}
+
+/// Returns the admins that are up, beginning with this node if it is an admin.
+fn reachable_admins(node: &Node) -> Vec<NodeId> {
+    let me = node.id();
+    let mut admins = Vec::new();
+    for (id, role, state) in node.members() {
+        if role == Role::Admin && (id == me || state.is_present()) {
+            admins.push(id);
+        }
+    }
+
+    admins.sort_by_key(|id| *id != me);
+    admins
+}
+
+/// Returns the prefix of the key files that an admin keeps, or `None` if it keeps no key.
+fn kept_key_prefix(node: &Node, authority: Option<&TlsAuthority>) -> Option<String> {
+    let cluster = node.cluster();
+    if let Some(authority) = authority {
+        return Some(KeyName { cluster, authority: authority.id }.file_name());
+    }
+
+    // A node that has lost its database learns the authority again from the members. It therefore
+    // keeps all keys of this cluster, unless it knows that the authority was removed.
+    let was_removed = node.shared().stamp(&SharedKey::TlsAuthority).is_some();
+    if was_removed { None } else { Some(cluster.to_string()) }
+}
+
+/// Decrypts the secrets with people's certificates, and skips those that this node cannot read.
+fn open_own_secrets(node: &Node) -> Vec<(SecretName, SecretValue)> {
+    let mut secrets = Vec::new();
+    for entry in node.shared().iter() {
+        if let (SharedKey::Secret(name), SharedValue::Secret(_)) = entry
+            && is_own_secret(name)
+            && let Ok(opened) = node.open_secrets(std::slice::from_ref(name))
+        {
+            secrets.extend(opened);
+        }
+    }
+
+    secrets
 }
 
 impl Https {
@@ -108,19 +144,24 @@ impl Https {
         further_domains: &[String],
         may_replace: bool,
     ) -> Result<(), AuthorityError> {
+        // Without the lock, a renewal could delete the new key before the node knows its authority.
         let lock = self.renewal.lock().await;
-        let read = |node: &Node| (node.cluster(), node.tls_authority().is_some());
-        let (cluster, exists) = self.requests.read(read).await?;
+        let (cluster, exists) =
+            self.requests.read(|node| (node.cluster(), node.tls_authority().is_some())).await?;
         if exists && !may_replace {
             return Err(AuthorityError::Exists);
         }
+
         let id = u64::from_be_bytes(entropy::bytes()?);
         let (authority, key) = authority::create(id, further_domains, clock::wall())?;
+
         // The key is on the disk before any device can install the certificate.
         self.files.write_key(KeyName { cluster, authority: id }, key).await?;
         let command = Command::SetTlsAuthority { authority: Some(Box::new(authority)) };
         self.requests.command(self.id, command).await?;
         drop(lock);
+        tracing::info!(replaced = exists, "certificate authority created");
+
         self.renew().await;
         Ok(())
     }
@@ -136,9 +177,11 @@ impl Https {
     pub(crate) async fn renew(&self) {
         let mut state = self.renewal.lock().await;
         let Ok(demand) = self.requests.read(Demand::read).await else { return };
+
         if let Err(error) = self.files.delete_keys(demand.kept_keys.clone()).await {
             tracing::warn!(%error, "cannot delete the key of a former certificate authority");
         }
+
         let now = clock::wall();
         let (own, mut faults) = read_own(&demand.own, now);
         if let Some(authority) = &demand.authority {
@@ -148,6 +191,7 @@ impl Https {
         } else {
             *state = RenewalState::default();
         }
+
         let issued = state.issued.as_ref().map(|(_, certificate)| certificate.clone());
         let Demand { authority, agent_hosts, .. } = demand;
         self.certificates.send_replace(Certificates {
@@ -165,48 +209,61 @@ impl Https {
         if !demand.is_admin || self.files.read_key(name).await.is_some() {
             return;
         }
+
         for admin in &demand.admins {
-            if let Some(key) = self.rpc.query(*admin, &AuthorityKeyQuery { authority }).await {
-                if let Err(error) = self.files.write_key(name, key).await {
-                    tracing::warn!(%error, "cannot store the key of the certificate authority");
-                }
-                return;
+            let query = AuthorityKeyQuery { authority };
+            let Some(key) = self.rpc.query(*admin, &query).await else { continue };
+
+            if let Err(error) = self.files.write_key(name, key).await {
+                tracing::warn!(%error, "cannot store the key of the certificate authority");
             }
+            return;
         }
     }
 
+    /// Asks the admins in turn, until this node has a fresh certificate with the demanded names.
     async fn renew_issued(&self, state: &mut RenewalState, demand: &Demand, authority: u64) {
-        let parse = |issued: IssuedCertificate| {
-            let certificate = ServerCertificate::from_issued(&issued).ok()?;
-            (issued.authority == authority).then_some((issued, certificate))
-        };
+        // Forget a certificate of a former authority. After a restart, begin with the stored file.
         state.issued.take_if(|(issued, _)| issued.authority != authority);
-        if state.issued.is_none() {
-            state.issued = self.files.read_issued().await.and_then(parse);
+        if state.issued.is_none()
+            && let Some(stored) = self.files.read_issued().await
+            && let Some(certificate) = parse_issued(&stored, authority)
+        {
+            state.issued = Some((stored, certificate));
         }
+
         for admin in &demand.admins {
             let now = clock::wall();
-            let fresh = state.issued.as_ref().filter(|(issued, _)| is_fresh(issued, now));
-            let fresh_hosts = fresh.map(|(_, certificate)| certificate.hosts.clone());
-            if fresh_hosts.as_ref() == Some(&demand.hosts) {
+            if state.has_fresh_certificate(&demand.hosts, now) {
                 return;
             }
-            let answer = self.rpc.query(*admin, &CertificateQuery).await;
-            let Some((issued, certificate)) = answer.and_then(parse) else { continue };
-            // The admin may have a wrong clock, or not know of a new agent yet.
-            if is_fresh(&issued, now) && fresh_hosts.as_ref() != Some(&certificate.hosts) {
-                if let Err(error) = self.files.write_issued(&issued).await {
-                    tracing::warn!(%error, "cannot store the certificate for HTTPS");
-                }
-                state.issued = Some((issued, certificate));
+
+            let Some(issued) = self.rpc.query(*admin, &CertificateQuery).await else { continue };
+            let Some(certificate) = parse_issued(&issued, authority) else { continue };
+            // The answer is no improvement if the admin has a wrong clock, or does not know of a
+            // new agent yet.
+            if !is_fresh(&issued, now) || state.has_fresh_certificate(&certificate.hosts, now) {
+                continue;
             }
+
+            if let Err(error) = self.files.write_issued(&issued).await {
+                tracing::warn!(%error, "cannot store the certificate for HTTPS");
+            }
+            tracing::debug!(?admin, "certificate for HTTPS renewed");
+            state.issued = Some((issued, certificate));
         }
     }
 }
 
 impl RenewalState {
-    /// Returns a sentence if the issued certificate has lacked one of `hosts`, or been near its end,
-    /// for longer than the grace period.
+    /// Whether the issued certificate is fresh, and names exactly `hosts`.
+    fn has_fresh_certificate(&self, hosts: &BTreeSet<String>, now: Wall) -> bool {
+        let Some((issued, certificate)) = &self.issued else { return false };
+        is_fresh(issued, now) && certificate.hosts == *hosts
+    }
+
+    /// Returns a sentence for people if the issued certificate has lacked one of `hosts`, or been
+    /// near its end, for longer than the grace period.
     fn fault(&mut self, hosts: &BTreeSet<String>, now: Wall) -> Option<String> {
         let suffices = self.issued.as_ref().is_some_and(|(_, certificate)| {
             certificate.hosts.is_superset(hosts) && certificate.expires > now + WARNING_TIME
@@ -215,18 +272,31 @@ impl RenewalState {
             self.lacking_since = None;
             return None;
         }
+
         let since = self.lacking_since.get_or_insert_with(Instant::now);
-        (since.elapsed() >= GRACE_PERIOD).then(|| {
-            "No admin gives this computer a new certificate. Turn on an admin and check its clock; \
-             if all former admins are lost, replace the certificate of the cluster."
-                .to_owned()
-        })
+        if since.elapsed() < GRACE_PERIOD {
+            return None;
+        }
+
+        let text = "No admin gives this computer a new certificate. Turn on an admin and check \
+                    its clock; if all former admins are lost, replace the certificate of the \
+                    cluster.";
+        Some(text.to_owned())
     }
 }
 
-/// Returns `true` if a certificate was issued about now. One from the future is not valid yet.
+/// Parses an issued certificate; `None` if it is malformed, or comes from another authority.
+fn parse_issued(issued: &IssuedCertificate, authority: u64) -> Option<ServerCertificate> {
+    if issued.authority != authority {
+        return None;
+    }
+    ServerCertificate::from_issued(issued).ok()
+}
+
+/// Whether a certificate was issued within `RENEWAL_AGE` of now. The limit applies in both
+/// directions, because a certificate from further in the future is not valid yet.
 fn is_fresh(issued: &IssuedCertificate, now: Wall) -> bool {
-    now.since(issued.issued).max(issued.issued.since(now)) < RENEWAL_AGE
+    now.since(issued.issued) < RENEWAL_AGE && issued.issued.since(now) < RENEWAL_AGE
 }
 
 /// Parses the certificates of people, and returns them with their faults.
@@ -236,20 +306,24 @@ fn read_own(
 ) -> (BTreeMap<SecretName, ServerCertificate>, Vec<String>) {
     let mut certificates = BTreeMap::new();
     let mut faults = Vec::new();
+
     for (name, value) in secrets {
-        match ServerCertificate::from_pem(value.reveal()) {
-            Ok(certificate) => {
-                if certificate.expires <= now + WARNING_TIME {
-                    let host = certificate.hosts.first().map_or("", String::as_str);
-                    let state =
-                        if certificate.expires <= now { "has expired" } else { "expires soon" };
-                    faults.push(format!("Your certificate for {host} {state}: add a new one."));
-                }
-                certificates.insert(name.clone(), certificate);
+        let certificate = match ServerCertificate::from_pem(value.reveal()) {
+            Ok(certificate) => certificate,
+            Err(error) => {
+                faults.push(format!("The secret {name} is unusable: {error}."));
+                continue;
             }
-            Err(error) => faults.push(format!("The secret {name} is unusable: {error}.")),
+        };
+
+        if certificate.expires <= now + WARNING_TIME {
+            let host = certificate.hosts.first().map_or("", String::as_str);
+            let state = if certificate.expires <= now { "has expired" } else { "expires soon" };
+            faults.push(format!("Your certificate for {host} {state}: add a new one."));
         }
+        certificates.insert(name.clone(), certificate);
     }
+
     (certificates, faults)
 }
 

@@ -1,4 +1,7 @@
 //! Scope of an assistant: the servers and tools that its connection offers.
+//!
+//! An assistant is an MCP client, such as a chat application, that sees the whole cluster as one
+//! server. Its scope is stored with its key, or passed in the URL of its connection.
 
 use std::{fmt, str::FromStr};
 
@@ -15,7 +18,7 @@ use crate::base::json::to_json;
 pub struct McpScope {
     /// Servers, and single tools of servers.
     pub grants: Vec<McpGrant>,
-    /// `true` for every server of the cluster, also for later servers, in place of `grants`.
+    /// `true` to permit every server of the cluster, including future ones, instead of `grants`.
     pub all_servers: bool,
     /// Tools of Covey itself.
     pub covey: McpAccess,
@@ -81,11 +84,15 @@ impl McpScope {
     ///
     /// See [`McpScopeError`].
     pub fn check(&self) -> Result<(), McpScopeError> {
-        match (self.all_servers, self.grants.is_empty()) {
-            (true, false) => Err(McpScopeError::Ambiguous),
-            (false, true) if !self.has_own_tools() => Err(McpScopeError::Empty),
-            (true, true) | (false, _) => Ok(()),
+        let has_grants = !self.grants.is_empty();
+        if self.all_servers && has_grants {
+            return Err(McpScopeError::Ambiguous);
         }
+        if !self.all_servers && !has_grants && !self.has_own_tools() {
+            return Err(McpScopeError::Empty);
+        }
+
+        Ok(())
     }
 
     /// Encodes the scope as a value in the query of a URL.
@@ -99,7 +106,9 @@ impl McpScope {
         let text = percent_decode_str(value).decode_utf8_lossy();
         let scope = serde_json::from_str::<Self>(&text)
             .map_err(|_| McpScopeError::Unreadable(text.to_string()))?;
-        scope.check().map(|()| scope)
+
+        scope.check()?;
+        Ok(scope)
     }
 
     /// Returns `true` if the scope has the whole server of `agent`, with prompts and resources.
@@ -115,18 +124,21 @@ impl McpScope {
 
     /// Returns `true` if the scope has a tool of `agent`, by the name that the server uses.
     pub(crate) fn has_tool(&self, agent: &Name, tool: &str) -> bool {
-        let names_tool =
-            |grant: &McpGrant| grant.agent == *agent && grant.tool.as_deref() == Some(tool);
-        self.has_server(agent) || self.grants.iter().any(names_tool)
+        if self.has_server(agent) {
+            return true;
+        }
+
+        self.grants.iter().any(|grant| grant.agent == *agent && grant.tool.as_deref() == Some(tool))
     }
 
     /// Returns the agent if all tools of the scope are its tools; their names then need no prefix.
     pub(crate) fn only_agent(&self) -> Option<&Name> {
         let agent = &self.grants.first()?.agent;
         let is_only = self.grants.iter().all(|grant| grant.agent == *agent);
-        (is_only && !self.has_own_tools()).then_some(agent)
+        if is_only && !self.has_own_tools() { Some(agent) } else { None }
     }
 
+    /// Whether the scope has any tool that Covey itself provides.
     fn has_own_tools(&self) -> bool {
         self.covey != McpAccess::None || !self.ask.is_empty()
     }
@@ -136,12 +148,14 @@ impl FromStr for McpGrant {
     type Err = McpScopeError;
 
     fn from_str(text: &str) -> Result<Self, McpScopeError> {
-        let (agent, tool) =
-            text.split_once(':').map_or((text, None), |(agent, tool)| (agent, Some(tool)));
-        match Name::new(agent) {
-            Ok(agent) if tool != Some("") => Ok(Self { agent, tool: tool.map(str::to_owned) }),
-            Ok(_) | Err(_) => Err(McpScopeError::Unreadable(text.to_owned())),
-        }
+        let (agent, tool) = match text.split_once(':') {
+            Some((_, "")) => return Err(McpScopeError::Unreadable(text.to_owned())),
+            Some((agent, tool)) => (agent, Some(tool.to_owned())),
+            None => (text, None),
+        };
+
+        let agent = Name::new(agent).map_err(|_| McpScopeError::Unreadable(text.to_owned()))?;
+        Ok(Self { agent, tool })
     }
 }
 

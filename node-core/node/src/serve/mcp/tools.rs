@@ -1,4 +1,7 @@
 //! Names of tools in the cluster, and the search for tools.
+//!
+//! Two servers may use the same name for a tool. An assistant that sees several servers therefore
+//! gets each tool as `AGENT__TOOL`, escaped and shortened to what the APIs of models accept.
 
 use std::cmp::Reverse;
 
@@ -35,13 +38,18 @@ pub(crate) fn prefixed_name(agent: &Name, tool: &str) -> String {
     if whole.chars().count() <= MAX_NAME_LEN {
         return whole;
     }
+
+    // The hash of the whole name keeps shortened names distinct.
     let hash: String = hex(blake3::hash(whole.as_bytes()).as_bytes()).chars().take(8).collect();
     let mark = format!("X{hash}__");
+
+    // The tool gets as much of the remaining room as possible, and the agent the rest.
     let room = MAX_NAME_LEN - mark.len();
-    let tool: String = tool.chars().take(room - MIN_AGENT_LEN).collect();
-    let agent: String =
-        prefix.trim_end_matches("__").chars().take(room - tool.chars().count()).collect();
-    format!("{agent}{mark}{tool}")
+    let short_tool: String = tool.chars().take(room - MIN_AGENT_LEN).collect();
+    let room_for_agent = room - short_tool.chars().count();
+    let short_agent: String = prefix.trim_end_matches("__").chars().take(room_for_agent).collect();
+
+    format!("{short_agent}{mark}{short_tool}")
 }
 
 /// Returns the prefix of the cluster-wide names of an agent's tools and prompts. No tool of another
@@ -60,25 +68,38 @@ pub(crate) fn prefix(agent: &Name) -> String {
             other => text.push(other),
         }
     }
+
     text + "__"
 }
 
-/// Returns the tools whose texts contain words of `query`, the best match first, and otherwise in the
-/// given order; all tools for an empty query.
+/// Returns the tools whose texts contain words of `query`, or all tools if the query is empty.
+///
+/// The best match comes first, and equal matches keep their order. Each tool keeps the tag `T` that
+/// the caller has given it.
 pub(crate) fn find_tools<T>(tools: Vec<(T, McpTool)>, query: &str) -> Vec<(T, McpTool)> {
     let query = query.to_lowercase();
     let words: Vec<&str> = query.split_whitespace().collect();
-    let count_matches = |tool: &McpTool| {
-        let texts = [Some(&tool.name), tool.title.as_ref(), tool.description.as_ref()];
-        let texts: Vec<String> =
-            texts.into_iter().flatten().map(|text| text.to_lowercase()).collect();
-        words.iter().filter(|word| texts.iter().any(|text| text.contains(**word))).count()
-    };
-    let tools = tools.into_iter().map(|(tag, tool)| (count_matches(&tool), (tag, tool)));
-    let mut ranked_tools: Vec<_> =
-        tools.filter(|(count, _)| *count > 0 || words.is_empty()).collect();
-    ranked_tools.sort_by_key(|(count, _)| Reverse(*count));
-    ranked_tools.into_iter().map(|(_, tool)| tool).collect()
+
+    let mut ranked = Vec::new();
+    for entry in tools {
+        let (_tag, tool) = &entry;
+        let match_count = count_matches(tool, &words);
+        if match_count > 0 || words.is_empty() {
+            ranked.push((match_count, entry));
+        }
+    }
+
+    ranked.sort_by_key(|(match_count, _)| Reverse(*match_count));
+    ranked.into_iter().map(|(_, entry)| entry).collect()
+}
+
+/// Counts the lower-case `words` that occur in the name, the title or the description of a tool.
+fn count_matches(tool: &McpTool, words: &[&str]) -> usize {
+    let title = tool.title.as_deref().unwrap_or_default();
+    let description = tool.description.as_deref().unwrap_or_default();
+    let text = format!("{} {title} {description}", tool.name).to_lowercase();
+
+    words.iter().filter(|word| text.contains(**word)).count()
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Manifests, names and ranges of models under fuzzing.
+//! Fuzz target for the parsers of a model copy: manifests, names and byte ranges.
 
 use std::path::{Component, Path};
 
@@ -18,7 +18,11 @@ pub(crate) const SEEDS: &[&str] = &[
 /// Passes `bytes` to each parser of a copy.
 pub(crate) fn check_parsers(bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes);
-    consume((layers::parse(&text), layers::store_of(&text), gguf::parts(Path::new(&*text))));
+    consume(layers::parse(&text));
+    consume(layers::store_of(&text));
+    consume(gguf::parts(Path::new(&*text)));
+
+    // No name may lead out of the store, and no range out of the file.
     if let Some(path) = layers::manifest_path(&text) {
         assert!(path.components().all(|part| matches!(part, Component::Normal(_))));
     }

@@ -1,4 +1,8 @@
 //! GGUF files: their names, and their download in verified blocks.
+//!
+//! GGUF is the file format of llama.cpp. The receiver writes each file as a *draft* in a separate
+//! folder, and checks every block against the source's hash. An interrupted download continues with
+//! the blocks that are missing or differ.
 
 use std::{
     io::{self, SeekFrom},
@@ -17,8 +21,8 @@ use super::{
     reader::SourceReader,
 };
 
-/// Size of a block in bytes. An interruption loses at most one, and the two round trips of a block
-/// take far less than its 130 ms on a gigabit link.
+/// Size of a block in bytes. An interruption loses at most one block. A block takes 130 ms on a
+/// gigabit link, which is far more than its two round trips.
 pub(super) const BLOCK_LEN: u64 = 16 << 20;
 /// Size of one read from a disk in bytes, large enough to hide the change to a blocking thread.
 pub(super) const BUFFER_LEN: usize = 256 << 10;
@@ -38,7 +42,7 @@ pub(super) struct GgufDownload<'a> {
     pub(super) drafts: &'a Path,
     /// Bytes from the start of the model that an earlier attempt has verified.
     pub(super) verified: u64,
-    /// Takes the number of verified bytes.
+    /// Callback that gets the number of bytes verified so far.
     pub(super) progress: &'a (dyn Fn(u64) + Sync),
 }
 
@@ -47,12 +51,15 @@ impl GgufDownload<'_> {
     pub(super) async fn run(mut self, files: &[GgufFile]) -> Result<(), CopyError> {
         fs::create_dir_all(self.drafts).await.map_err(disk_error)?;
         check_room(self.folder, self.drafts, files).await?;
+
+        // Position of the current file within the whole model, in bytes.
         let mut start = 0_u64;
         let mut new_files = Vec::new();
         for file in files {
             if fs::try_exists(self.folder.join(&file.name)).await.map_err(disk_error)? {
-                // The progress of the comparison must not vouch for an earlier draft, if any.
-                drop(fs::remove_file(self.drafts.join(&file.name)).await);
+                // The comparison reports progress, which would make a leftover draft count as
+                // verified. Usually there is no such draft, so the error is ignored.
+                let _ = fs::remove_file(self.drafts.join(&file.name)).await;
                 self.compare(file, start).await?;
             } else {
                 self.fill(file, start).await?;
@@ -60,6 +67,9 @@ impl GgufDownload<'_> {
             }
             start = start.saturating_add(file.size);
         }
+
+        // The files get their names only now that all are verified (K1). A name may have been taken
+        // during the download, and is not overwritten (K2).
         for name in new_files {
             let path = self.folder.join(name);
             if fs::try_exists(&path).await.map_err(disk_error)? {
@@ -67,18 +77,21 @@ impl GgufDownload<'_> {
             }
             fs::rename(self.drafts.join(name), path).await.map_err(disk_error)?;
         }
+
+        // Syncing the folder makes the new names durable.
         let path = self.folder.to_owned();
         let synced = spawn_blocking(move || folder::sync(&path)).await;
         synced.map_err(io::Error::other).flatten().map_err(disk_error)
     }
 
-    /// Checks that a file in the folder equals that of the source. `start` is the position of the
+    /// Checks that a file in the folder equals the source's file. `start` is the position of the
     /// file in the model.
     async fn compare(&mut self, file: &GgufFile, start: u64) -> Result<(), CopyError> {
         let mut local = File::open(self.folder.join(&file.name)).await.map_err(disk_error)?;
         if local.metadata().await.map_err(disk_error)?.len() != file.size {
             return Err(name_taken(&file.name));
         }
+
         for block in blocks(file) {
             let hash = checksum(&mut local, &block).await.map_err(disk_error)?;
             let end = block.offset + block.length;
@@ -87,31 +100,39 @@ impl GgufDownload<'_> {
             }
             (self.progress)(start.saturating_add(end));
         }
+
         Ok(())
     }
 
-    /// Makes the draft of a file equal to that of the source, and durable.
+    /// Makes the draft of a file equal to the source's file, and syncs it to the disk.
     async fn fill(&mut self, file: &GgufFile, start: u64) -> Result<(), CopyError> {
         let mut options = File::options();
         options.read(true).write(true).create(true).truncate(false);
         let mut draft = options.open(self.drafts.join(&file.name)).await.map_err(disk_error)?;
-        let present = draft.metadata().await.map_err(disk_error)?.len();
-        let verified = self.verified.saturating_sub(start).min(present);
+        let draft_len = draft.metadata().await.map_err(disk_error)?.len();
+        let verified = self.verified.saturating_sub(start).min(draft_len);
+
         for block in blocks(file) {
             let end = block.offset + block.length;
             if end <= verified {
                 continue;
             }
+
             let hash = self.reader.checksum(block.clone()).await?;
-            if end > present || checksum(&mut draft, &block).await.map_err(disk_error)? != hash {
+            let is_intact =
+                end <= draft_len && checksum(&mut draft, &block).await.map_err(disk_error)? == hash;
+            if !is_intact {
                 self.fetch(&mut draft, block, hash).await?;
             }
             (self.progress)(start.saturating_add(end));
         }
+
+        // The draft may be left from a longer version of the file.
         draft.set_len(file.size).await.map_err(disk_error)?;
         draft.sync_all().await.map_err(disk_error)
     }
 
+    /// Downloads one block into the draft, and checks it against `hash`.
     async fn fetch(
         &mut self,
         draft: &mut File,
@@ -120,42 +141,52 @@ impl GgufDownload<'_> {
     ) -> Result<(), CopyError> {
         draft.seek(SeekFrom::Start(block.offset)).await.map_err(disk_error)?;
         self.reader.request(block).await?;
+
         let mut hasher = Box::new(blake3::Hasher::new());
         while let Some(chunk) = self.reader.chunk().await? {
             hasher.update(&chunk);
             draft.write_all(&chunk).await.map_err(disk_error)?;
         }
         draft.flush().await.map_err(disk_error)?;
-        if hasher.finalize() == hash {
-            Ok(())
-        } else {
-            Err(CopyError::interrupted("the file changes on the sending computer"))
+
+        if hasher.finalize() != hash {
+            return Err(CopyError::interrupted("the file changes on the sending computer"));
         }
+        Ok(())
     }
 }
 
+/// Checks that the disk has room for the missing bytes of `files`, besides `RESERVE_BYTES`.
 async fn check_room(folder: &Path, drafts: &Path, files: &[GgufFile]) -> Result<(), CopyError> {
     let mut missing = 0_u64;
     for file in files {
         let mut present = 0;
         for place in [folder, drafts] {
-            let metadata = fs::metadata(place.join(&file.name)).await;
-            present = metadata.map_or(present, |metadata| metadata.len());
+            if let Ok(metadata) = fs::metadata(place.join(&file.name)).await {
+                present = metadata.len();
+            }
         }
         missing = missing.saturating_add(file.size.saturating_sub(present));
     }
+
+    // If the free space is unknown, the download is attempted anyway.
     let free = volume::room(folder).map_or(u64::MAX, |(free, _)| free);
-    match missing.saturating_sub(free.saturating_sub(RESERVE_BYTES)) {
-        0 => Ok(()),
-        lack => Err(CopyError::Refused(format!(
-            "the receiving computer needs {} MiB more free space",
-            lack.div_ceil(1 << 20)
-        ))),
+    let usable = free.saturating_sub(RESERVE_BYTES);
+    if missing <= usable {
+        return Ok(());
     }
+
+    let lacking_mib = (missing - usable).div_ceil(1 << 20);
+    Err(CopyError::Refused(format!(
+        "the receiving computer needs {lacking_mib} MiB more free space"
+    )))
 }
 
+/// Splits a file into ranges of `BLOCK_LEN` bytes. The last range may be shorter.
 fn blocks(file: &GgufFile) -> impl Iterator<Item = FileRange> + Send + use<> {
-    let (name, size) = (file.name.clone(), file.size);
+    let name = file.name.clone();
+    let size = file.size;
+
     (0..size.div_ceil(BLOCK_LEN)).map(move |index| {
         let offset = index * BLOCK_LEN;
         FileRange { name: name.clone(), offset, length: BLOCK_LEN.min(size - offset) }
@@ -166,12 +197,14 @@ fn blocks(file: &GgufFile) -> impl Iterator<Item = FileRange> + Send + use<> {
 pub(super) async fn checksum(file: &mut File, range: &FileRange) -> io::Result<[u8; 32]> {
     file.seek(SeekFrom::Start(range.offset)).await?;
     let mut rest = file.take(range.length);
+
     let mut hasher = Box::new(blake3::Hasher::new());
     let mut buffer = Vec::with_capacity(BUFFER_LEN);
     while rest.read_buf(&mut buffer).await? > 0 {
         hasher.update(&buffer);
         buffer.clear();
     }
+
     Ok(hasher.finalize().into())
 }
 
@@ -183,6 +216,7 @@ pub(super) fn check_names(files: &[GgufFile]) -> Result<(), CopyError> {
     if is_valid { Ok(()) } else { Err(not_gguf()) }
 }
 
+/// Whether `name` is the name of a visible GGUF file, without any part of a path.
 fn is_file_name(name: &str) -> bool {
     name.len() <= MAX_NAME_LEN
         && name.to_ascii_lowercase().ends_with(".gguf")
@@ -193,22 +227,34 @@ fn is_file_name(name: &str) -> bool {
 /// Returns the names and paths of all files of the model at `path`. The parts of a split model
 /// are named like `llama-00001-of-00003.gguf`.
 pub(super) fn parts(path: &Path) -> Result<Vec<(String, PathBuf)>, CopyError> {
-    let name = path.file_name().and_then(|name| name.to_str());
-    let name = name.filter(|name| is_file_name(name)).ok_or_else(not_gguf)?;
+    let name = match path.file_name().and_then(|name| name.to_str()) {
+        Some(name) if is_file_name(name) => name,
+        _ => return Err(not_gguf()),
+    };
+
     let names = part_names(name).unwrap_or_else(|| vec![name.to_owned()]);
     if names.len() > MAX_PARTS {
         return Err(CopyError::Refused(format!("the model has more than {MAX_PARTS} parts")));
     }
+
     Ok(names.into_iter().map(|name| (name.clone(), path.with_file_name(name))).collect())
 }
 
+/// Returns the names of all parts, if `name` is one part of a split model.
 fn part_names(name: &str) -> Option<Vec<String>> {
-    let number = |digits: &str| digits.parse::<usize>().ok().filter(|_| digits.len() == 5);
-    let (rest, count) = name.strip_suffix(".gguf")?.rsplit_once("-of-")?;
-    let (stem, index) = rest.rsplit_once('-')?;
-    let (index, count) = (number(index)?, number(count)?);
-    let part = |index: usize| format!("{stem}-{index:05}-of-{count:05}.gguf");
-    (1..=count).contains(&index).then(|| (1..=count).map(part).collect())
+    let (rest, count_digits) = name.strip_suffix(".gguf")?.rsplit_once("-of-")?;
+    let (stem, index_digits) = rest.rsplit_once('-')?;
+    if index_digits.len() != 5 || count_digits.len() != 5 {
+        return None;
+    }
+
+    let index: usize = index_digits.parse().ok()?;
+    let count: usize = count_digits.parse().ok()?;
+    if !(1..=count).contains(&index) {
+        return None;
+    }
+
+    Some((1..=count).map(|part| format!("{stem}-{part:05}-of-{count:05}.gguf")).collect())
 }
 
 /// Returns the error for a file that is no model.

@@ -1,4 +1,8 @@
-//! Store of Ollama: manifests by the name of the model, and layers by their SHA-256 digest.
+//! Layout of the folder in which Ollama stores its models.
+//!
+//! `manifests/` has a JSON file for each model, which lists the model's layers. `blobs/` has a file
+//! for each layer, named after its SHA-256 digest. Names and digests come from other computers and
+//! become parts of paths, so they are validated here.
 
 use std::path::{Path, PathBuf};
 
@@ -23,21 +27,36 @@ struct OllamaManifest {
 
 /// Returns the distinct layers of a manifest, the largest last.
 pub(super) fn parse(manifest: &str) -> Result<Vec<ModelLayer>, CopyError> {
-    let invalid = || CopyError::refused("the model has a format that Covey does not know");
     let OllamaManifest { config, mut layers } =
-        serde_json::from_str(manifest).map_err(|_| invalid())?;
+        serde_json::from_str(manifest).map_err(|_| unknown_format())?;
     layers.push(config);
+    if !layers.iter().all(|layer| is_valid_digest(&layer.digest)) {
+        return Err(unknown_format());
+    }
+
     layers.sort_by(|a, b| (a.size, &a.digest).cmp(&(b.size, &b.digest)));
     layers.dedup();
-    let is_hash = |hash: &str| hash.len() == 64 && hash.bytes().all(|c| c.is_ascii_hexdigit());
-    let is_valid = |layer: &ModelLayer| layer.digest.strip_prefix("sha256:").is_some_and(is_hash);
-    if layers.iter().all(is_valid) { Ok(layers) } else { Err(invalid()) }
+    Ok(layers)
+}
+
+fn is_valid_digest(digest: &str) -> bool {
+    let Some(hash) = digest.strip_prefix("sha256:") else { return false };
+    hash.len() == 64 && hash.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+fn unknown_format() -> CopyError {
+    CopyError::refused("the model has a format that Covey does not know")
 }
 
 /// Returns the folder of the store, from the path of the weights in a Modelfile that Ollama wrote.
 pub(super) fn store_of(modelfile: &str) -> Option<PathBuf> {
-    let weights = Path::new(modelfile.lines().find_map(|line| line.strip_prefix("FROM "))?);
-    let blobs = weights.parent().filter(|blobs| blobs.is_absolute() && blobs.ends_with("blobs"))?;
+    // The line has the form `FROM /path/to/store/blobs/sha256-…`.
+    let weights = modelfile.lines().find_map(|line| line.strip_prefix("FROM "))?;
+    let blobs = Path::new(weights).parent()?;
+    if !blobs.is_absolute() || !blobs.ends_with("blobs") {
+        return None;
+    }
+
     blobs.parent().map(Path::to_owned)
 }
 
@@ -48,10 +67,16 @@ pub(super) fn manifest_path(name: &str) -> Option<PathBuf> {
     let model = parts.next()?;
     let namespace = parts.next().unwrap_or("library");
     let host = parts.next().unwrap_or("registry.ollama.ai");
-    let is_valid = |part: &&str| {
-        part.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
-            && part.chars().all(|c| c.is_ascii_alphanumeric() || "_-.:".contains(c))
-    };
-    let parts = ["manifests", host, namespace, model, tag];
-    parts.iter().all(is_valid).then(|| parts.iter().collect())
+
+    let components = ["manifests", host, namespace, model, tag];
+    if !components.into_iter().all(is_safe_component) {
+        return None;
+    }
+    Some(components.iter().collect())
+}
+
+/// Whether a part of a model's name is an ordinary file name: not empty, not `..`, and no path.
+fn is_safe_component(part: &str) -> bool {
+    part.starts_with(|c: char| c.is_ascii_alphanumeric() || c == '_')
+        && part.chars().all(|c| c.is_ascii_alphanumeric() || "_-.:".contains(c))
 }

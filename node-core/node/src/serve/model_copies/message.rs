@@ -1,4 +1,8 @@
-//! Messages about copies: between the member that asks for a copy, its receiver, and its source.
+//! Messages about copies of models.
+//!
+//! Up to three members take part in a copy. The *requester* starts, lists and cancels it by queries
+//! to the *receiver*. The receiver reads the files through a tunnel to the *source*, which has the
+//! model.
 
 use std::time::Duration;
 
@@ -23,7 +27,7 @@ pub struct ModelCopyView {
     pub total_bytes: u64,
     /// Cause of the states `waiting` and `failed`, as a fragment of a sentence.
     pub reason: Option<String>,
-    /// Path of a complete GGUF file on the receiver; for a split model, that of the first part.
+    /// Path of a complete GGUF file on the receiver, or of the first part of a split model.
     pub path: Option<String>,
 }
 
@@ -39,7 +43,7 @@ pub enum ModelCopyState {
     Waiting,
     /// The receiver has the model.
     Done,
-    /// The copy has ended. The same request continues with the bytes that have arrived.
+    /// The copy has failed. Repeating the request resumes it with the bytes that have arrived.
     Failed,
 }
 

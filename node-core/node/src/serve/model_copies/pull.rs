@@ -2,7 +2,8 @@
 //!
 //! Ollama verifies an uploaded layer at once, but cannot resume the upload. It resumes a pull, but
 //! verifies only the layers that the last attempt has downloaded. The largest layer is therefore
-//! pulled, and all smaller layers are uploaded before.
+//! pulled, from a temporary registry on loopback, and all smaller layers are uploaded before. The
+//! pull gives the model a temporary name, and its real name is added once it is complete (K1).
 
 use std::{io, time::Duration};
 
@@ -41,37 +42,50 @@ pub(super) struct OllamaPull<'a> {
     pub(super) net: &'a Net,
     pub(super) source: &'a CopySource,
     pub(super) manifest: &'a str,
-    /// Takes the number of bytes that Ollama has.
+    /// Callback that gets the number of bytes that Ollama has so far.
     pub(super) progress: &'a (dyn Fn(u64) + Sync),
+}
+
+/// Model in the list of the local Ollama.
+struct InstalledOllamaModel {
+    name: String,
+    /// SHA-256 hash of the manifest.
+    digest: String,
 }
 
 impl OllamaPull<'_> {
     /// Gives Ollama the model under its name, unless Ollama has it already.
     pub(super) async fn run(&self) -> Result<(), CopyError> {
         let model = self.source.item.name();
-        if !has_model(self.ollama, model, self.manifest).await? {
-            let temporary_name = self.transfer().await?;
-            // A person may have taken the name during the transfer.
-            match has_model(self.ollama, model, self.manifest).await {
-                Ok(true) => {}
-                Ok(false) => {
-                    let names = json!({ "source": temporary_name, "destination": model });
-                    self.ollama.call(Method::POST, "/api/copy", Some(names)).await?;
-                }
-                Err(error @ CopyError::Interrupted(_)) => return Err(error),
-                Err(error @ CopyError::Refused(_)) => {
-                    self.remove_temporary_names().await?;
-                    return Err(error);
-                }
+        if has_model(self.ollama, model, self.manifest).await? {
+            return self.remove_temporary_names().await;
+        }
+
+        let temporary_name = self.transfer().await?;
+
+        // A person may have taken the name during the transfer (K2).
+        match has_model(self.ollama, model, self.manifest).await {
+            Ok(true) => {}
+            Ok(false) => {
+                let names = json!({ "source": temporary_name, "destination": model });
+                self.ollama.call(Method::POST, "/api/copy", Some(names)).await?;
+            }
+            // The temporary name stays, and keeps the layers for the next attempt.
+            Err(error @ CopyError::Interrupted(_)) => return Err(error),
+            Err(error @ CopyError::Refused(_)) => {
+                self.remove_temporary_names().await?;
+                return Err(error);
             }
         }
+
         self.remove_temporary_names().await
     }
 
     /// Brings all layers and the manifest to Ollama, and returns their temporary name.
     async fn transfer(&self) -> Result<String, CopyError> {
         let mut layers = layers::parse(self.manifest)?;
-        let layer = layers.pop().ok_or_else(|| CopyError::refused("the model is empty"))?;
+        let largest_layer = layers.pop().ok_or_else(|| CopyError::refused("the model is empty"))?;
+
         let mut uploaded = 0_u64;
         for small_layer in layers {
             uploaded = uploaded.saturating_add(small_layer.size);
@@ -79,82 +93,101 @@ impl OllamaPull<'_> {
                 .await
                 .map_err(|_| silent_server())??;
         }
-        let registry = LoopbackRegistry::bind().await;
-        let registry = registry.map_err(|error| CopyError::Interrupted(error.to_string()))?;
+
+        let registry = LoopbackRegistry::bind()
+            .await
+            .map_err(|error| CopyError::Interrupted(error.to_string()))?;
         let name = registry.name.clone();
-        let digest = layer.digest.clone();
+        let digest = largest_layer.digest.clone();
         let model = RegistryModel {
             net: self.net.clone(),
             source: self.source.clone(),
             manifest: self.manifest.to_owned(),
-            layer,
+            layer: largest_layer,
         };
+
+        // The registry comes first, because an error of the source also makes the pull fail.
         tokio::select! {
             biased;
             error = registry.serve(model) => return Err(error),
             result = self.pull(&name, &digest, uploaded) => result?,
         }
+
         Ok(name)
     }
 
+    /// Streams a layer from the source to Ollama, unless Ollama has the layer already.
     async fn upload(&self, layer: ModelLayer) -> Result<(), CopyError> {
         let path = format!("/api/blobs/{}", layer.digest);
-        if self.ollama.exchange(Method::HEAD, &path, None).await?.0.is_success() {
+        let (lookup_status, _) = self.ollama.exchange(Method::HEAD, &path, None).await?;
+        if lookup_status.is_success() {
             return Ok(());
         }
+
         let range = FileRange { name: layer.digest, offset: 0, length: layer.size };
         let body = Body::from_stream(reader::stream(self.net.clone(), self.source.clone(), range));
-        let response = self.ollama.send(Method::POST, &path, body).await;
-        let response = response.map_err(|_| CopyError::interrupted("the transfer broke off"))?;
-        let (status, body) = response.json().await?;
-        if status.is_success() { Ok(()) } else { Err(refusal(status, &body)) }
+        let response = self
+            .ollama
+            .send(Method::POST, &path, body)
+            .await
+            .map_err(|_| CopyError::interrupted("the transfer broke off"))?;
+
+        let (status, reply) = response.json().await?;
+        if status.is_success() { Ok(()) } else { Err(refusal(status, &reply)) }
     }
 
-    /// Has Ollama pull `name`, and reports the progress of the layer `digest`.
+    /// Makes Ollama pull `name`. Reports the progress of the layer `digest`, on top of the bytes
+    /// that are already `uploaded`.
     async fn pull(&self, name: &str, digest: &str, uploaded: u64) -> Result<(), CopyError> {
         // Without `insecure`, Ollama would speak TLS to the registry on loopback.
         let request = Body::from(json!({ "model": name, "insecure": true }).to_string());
         let response = timeout(WORK_TIMEOUT, self.ollama.send(Method::POST, "/api/pull", request));
         let PendingResponse { status, body, connection: _connection } =
             response.await.map_err(|_| silent_server())??;
+
+        // The response is a stream of reports, one JSON object per line.
         let mut lines = StreamReader::new(body.into_data_stream().map_err(io::Error::other));
         let mut line = Vec::new();
         loop {
             line.clear();
             let mut rest = (&mut lines).take(MAX_LINE_LEN);
             let length = timeout(WORK_TIMEOUT, rest.read_until(b'\n', &mut line)).await;
-            if !matches!(length, Ok(Ok(1..))) {
+            let has_line = matches!(length, Ok(Ok(1..)));
+            if !has_line {
                 return Err(silent_server());
             }
+
             let report: Value = serde_json::from_slice(&line).unwrap_or_default();
-            let text = |field: &str| report.get(field).and_then(Value::as_str);
-            let error = text("error").unwrap_or_default();
+            let error = text_field(&report, "error");
             if STALE_DOWNLOAD_ERRORS.iter().any(|stale| error.contains(stale)) {
                 return Err(CopyError::interrupted("Ollama is ending the previous attempt"));
             }
             if !status.is_success() || !error.is_empty() {
                 return Err(refusal(status, &report));
             }
-            if text("status") == Some("success") {
+            if text_field(&report, "status") == "success" {
                 return Ok(());
             }
-            let completed = report.get("completed").and_then(Value::as_u64);
-            if let Some(completed) = completed.filter(|_| text("digest") == Some(digest)) {
+
+            if text_field(&report, "digest") == digest
+                && let Some(completed) = report.get("completed").and_then(Value::as_u64)
+            {
                 (self.progress)(uploaded.saturating_add(completed));
             }
         }
     }
 
-    /// Deletes the temporary names, also those of attempts that a crash has ended. Ollama keeps the
-    /// layers that a further name uses.
+    /// Deletes all temporary names, including any that a crashed attempt has left. Ollama keeps the
+    /// layers that another name still uses.
     async fn remove_temporary_names(&self) -> Result<(), CopyError> {
         let marker = format!("/{NAMESPACE}/");
-        for (name, _) in models(self.ollama).await? {
+        for InstalledOllamaModel { name, .. } in models(self.ollama).await? {
             if name.starts_with("127.0.0.1:") && name.contains(&marker) {
                 let model = json!({ "model": name });
                 self.ollama.call(Method::DELETE, "/api/delete", Some(model)).await?;
             }
         }
+
         Ok(())
     }
 }
@@ -166,19 +199,23 @@ pub(super) async fn find_ollama(host: &Host) -> Result<ServerClient, CopyError> 
             return Ok(server);
         }
     }
+
     Err(CopyError::interrupted("the receiving computer shares no Ollama that runs"))
 }
 
 /// Returns `true` if Ollama has `model` with this manifest, and `false` if the name is free.
+/// Fails if a different model has the name.
 pub(super) async fn has_model(
     ollama: ServerClient,
     model: &str,
     manifest: &str,
 ) -> Result<bool, CopyError> {
+    let installed = models(ollama).await?;
+
     // Ollama ignores the case of names.
-    match models(ollama).await?.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(model)) {
+    match installed.iter().find(|entry| entry.name.eq_ignore_ascii_case(model)) {
         None => Ok(false),
-        Some((_, digest)) if is_digest_of(&digest, manifest) => Ok(true),
+        Some(entry) if is_digest_of(&entry.digest, manifest) => Ok(true),
         Some(_) => Err(CopyError::Refused(format!(
             "the receiving computer has a different model named {model}, which a copy does not \
              replace"
@@ -186,20 +223,30 @@ pub(super) async fn has_model(
     }
 }
 
-/// Returns `true` if Ollama lists `digest` for a model with this manifest. The manifest of a created
-/// model ends with a line break, which a pull drops in some versions of Ollama.
+/// Returns `true` if Ollama lists `digest` for a model with this manifest.
 pub(super) fn is_digest_of(digest: &str, manifest: &str) -> bool {
+    // The manifest of a created model ends with a line break, which a pull drops in some versions
+    // of Ollama.
     [manifest, manifest.trim_end()].into_iter().any(|text| digest == hex(&Sha256::digest(text)))
 }
 
-/// Returns the names of Ollama's models, each with the SHA-256 hash of its manifest.
-async fn models(ollama: ServerClient) -> Result<Vec<(String, String)>, CopyError> {
+/// Returns the models that Ollama has.
+async fn models(ollama: ServerClient) -> Result<Vec<InstalledOllamaModel>, CopyError> {
     let tags = ollama.call(Method::GET, "/api/tags", None).await?;
     // An unreadable list must not pass for an empty list, in which every name is free.
     let models = tags.get("models").ok_or_else(silent_server)?;
-    let entries = models.as_array().into_iter().flatten().map(|model| {
-        let text = |field: &str| model.get(field).and_then(Value::as_str).unwrap_or_default();
-        (text("name").to_owned(), text("digest").to_owned())
-    });
-    Ok(entries.collect())
+    let Some(entries) = models.as_array() else { return Ok(Vec::new()) };
+
+    Ok(entries
+        .iter()
+        .map(|entry| InstalledOllamaModel {
+            name: text_field(entry, "name").to_owned(),
+            digest: text_field(entry, "digest").to_owned(),
+        })
+        .collect())
+}
+
+/// Returns the text in a field of a JSON object, or an empty text if there is none.
+fn text_field<'a>(object: &'a Value, field: &str) -> &'a str {
+    object.get(field).and_then(Value::as_str).unwrap_or_default()
 }

@@ -1,9 +1,12 @@
 //! Copies that this node receives, and the files that it offers; both outlast a restart.
+//!
+//! The handlers of queries add and remove copies, and `runner` works through the pending ones and
+//! records their progress. An *offer* permits one member to read one GGUF file of this node (K3).
+//! The whole table is saved as a JSON file when a copy or an offer is added, and when a copy ends.
 
 use std::{
     fs,
     io::{self, ErrorKind},
-    mem,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -70,11 +73,42 @@ pub(super) struct CopyRecord {
     stalls: u32,
 }
 
+/// Permission for the member `to` to read the GGUF file at `path`.
 #[derive(Debug, Serialize, Deserialize)]
 struct FileOffer {
     to: NodeId,
     path: String,
     expires: Wall,
+}
+
+impl CopyTable {
+    fn read(file: &Path) -> io::Result<Self> {
+        let bytes = fs::read(file)?;
+        Ok(serde_json::from_slice(&bytes)?)
+    }
+
+    /// Adds a copy unless the same request is pending, and returns the state of the copy.
+    fn add(&mut self, record: CopyRecord) -> Result<ModelCopyView, CopyError> {
+        let same_request =
+            self.copies.iter().find(|copy| copy.is_pending() && copy.is_for(&record));
+        if let Some(copy) = same_request {
+            return Ok(copy.view.clone());
+        }
+
+        self.copies.retain(|copy| copy.view.model != record.view.model);
+        if self.copies.len() >= MAX_COPIES {
+            let oldest_done =
+                self.copies.iter().position(|copy| copy.view.state == ModelCopyState::Done);
+            let Some(index) = oldest_done else {
+                return Err(CopyError::refused("the receiving computer has too many copies"));
+            };
+            self.copies.remove(index);
+        }
+
+        let view = record.view.clone();
+        self.copies.push(record);
+        Ok(view)
+    }
 }
 
 impl CopyRecord {
@@ -88,8 +122,9 @@ impl CopyRecord {
 
     /// Returns `true` if both records stand for the same request.
     fn is_for(&self, other: &Self) -> bool {
-        (self.view.from, &self.item, self.requester)
-            == (other.view.from, &other.item, other.requester)
+        self.view.from == other.view.from
+            && self.item == other.item
+            && self.requester == other.requester
     }
 
     fn is_pending(&self) -> bool {
@@ -100,17 +135,19 @@ impl CopyRecord {
 impl CopyQueue {
     /// Reads the table in `file`. A damaged table is replaced, as it holds only requests.
     pub(super) fn open(file: PathBuf, folder: PathBuf) -> Self {
-        let read = || io::Result::Ok(serde_json::from_slice::<CopyTable>(&fs::read(&file)?)?);
-        let mut table = read().unwrap_or_else(|error| {
+        let mut table = CopyTable::read(&file).unwrap_or_else(|error| {
             if error.kind() != ErrorKind::NotFound {
                 tracing::warn!(%error, "cannot read the copies of models");
             }
             CopyTable::default()
         });
+
+        // The restart has ended all attempts, so the unfinished copies wait for their turn again.
         for copy in table.copies.iter_mut().filter(|copy| copy.is_pending()) {
             copy.view.state = ModelCopyState::Queued;
             copy.view.reason = None;
         }
+
         let table = watch::Sender::new(table);
         Self { table, file: Arc::new(Mutex::new(file)), folder: folder.into() }
     }
@@ -135,6 +172,7 @@ impl CopyQueue {
             }
             table.offers.push(FileOffer { to, path, expires: now + OFFER_TTL });
         });
+
         self.save().await
     }
 
@@ -147,24 +185,10 @@ impl CopyQueue {
     /// Adds a copy, and returns its state. The same request joins a pending copy, and any other
     /// request replaces the copy of its name.
     pub(super) async fn add(&self, record: CopyRecord) -> Result<ModelCopyView, CopyError> {
+        // `send_modify` returns nothing, so the closure overwrites this value.
         let mut result = Ok(record.view.clone());
-        self.table.send_modify(|CopyTable { copies, .. }| {
-            let is_same = |copy: &&CopyRecord| copy.is_pending() && copy.is_for(&record);
-            if let Some(copy) = copies.iter().find(is_same) {
-                result = Ok(copy.view.clone());
-                return;
-            }
-            copies.retain(|copy| copy.view.model != record.view.model);
-            if copies.len() >= MAX_COPIES {
-                let is_done = |copy: &CopyRecord| copy.view.state == ModelCopyState::Done;
-                let Some(oldest) = copies.iter().position(is_done) else {
-                    result = Err(CopyError::refused("the receiving computer has too many copies"));
-                    return;
-                };
-                copies.remove(oldest);
-            }
-            copies.push(record);
-        });
+        self.table.send_modify(|table| result = table.add(record));
+
         if result.is_ok() {
             self.try_save().await;
         }
@@ -174,12 +198,16 @@ impl CopyQueue {
     /// Ends and forgets the copy of `model`. A complete model stays.
     pub(super) async fn remove(&self, model: &str) -> Result<(), CopyError> {
         let is_removed = self.table.send_if_modified(|table| {
-            let index = table.copies.iter().position(|copy| copy.view.model == model);
-            index.map(|index| table.copies.remove(index)).is_some()
+            let Some(index) = table.copies.iter().position(|copy| copy.view.model == model) else {
+                return false;
+            };
+            table.copies.remove(index);
+            true
         });
         if !is_removed {
             return Err(CopyError::Refused(format!("the computer has no copy of {model}")));
         }
+
         self.save().await
     }
 
@@ -195,24 +223,27 @@ impl CopyQueue {
     /// Waits until `record` is removed or replaced.
     pub(super) async fn withdrawn(&self, record: &CopyRecord) {
         let mut changes = self.changes();
-        let is_withdrawn = |table: &CopyTable| !table.copies.iter().any(|copy| copy.is_for(record));
         // Waiting cannot fail, because this queue holds the sender.
-        drop(changes.wait_for(is_withdrawn).await);
+        let _ =
+            changes.wait_for(|table| !table.copies.iter().any(|copy| copy.is_for(record))).await;
     }
 
-    /// Starts an attempt, and returns the bytes that earlier attempts got of the same contents.
+    /// Starts an attempt. Returns the number of bytes that earlier attempts have received, or 0 if
+    /// the source's model has changed since then.
     pub(super) fn begin(&self, record: &CopyRecord, listing: &ModelListing, total: u64) -> u64 {
         let mut done = 0;
         self.update(record, |copy| {
             if copy.listing.as_ref() == Some(listing) {
                 done = copy.view.done_bytes;
             }
+
             copy.listing = Some(listing.clone());
             copy.view.state = ModelCopyState::Copying;
             copy.view.reason = None;
             copy.view.done_bytes = done;
             copy.view.total_bytes = total;
         });
+
         done
     }
 
@@ -220,16 +251,19 @@ impl CopyQueue {
         self.update(record, |copy| copy.view.done_bytes = done_bytes.min(copy.view.total_bytes));
     }
 
-    /// Records the result of an attempt that began with `record`: the path of a GGUF file, if any.
+    /// Records the result of an attempt that began with `record`. A successful result holds the
+    /// path of the GGUF file, if the model is one.
     pub(super) async fn settle(
         &self,
         record: &CopyRecord,
         result: Result<Option<String>, CopyError>,
     ) {
+        let is_complete = result.is_ok();
         let mut has_ended = false;
         self.update(record, |copy| {
             let has_progress = copy.view.done_bytes > record.view.done_bytes;
             copy.stalls = if has_progress { 0 } else { copy.stalls + 1 };
+
             copy.view.reason = result.as_ref().err().map(ToString::to_string);
             copy.view.state = match result {
                 Ok(path) => {
@@ -244,7 +278,9 @@ impl CopyQueue {
             };
             has_ended = !copy.is_pending();
         });
+
         if has_ended {
+            tracing::info!(model = %record.view.model, is_complete, "copy of a model ended");
             self.try_save().await;
         }
     }
@@ -256,20 +292,19 @@ impl CopyQueue {
 
     /// Deletes the incomplete files of copies that are complete or cancelled.
     pub(super) async fn sweep(&self) {
-        let unfinished = self.views().into_iter().filter(|copy| copy.state != ModelCopyState::Done);
-        let kept: Vec<PathBuf> = unfinished.map(|copy| self.drafts(&copy.model)).collect();
+        let kept: Vec<PathBuf> = self
+            .views()
+            .into_iter()
+            .filter(|copy| copy.state != ModelCopyState::Done)
+            .map(|copy| self.drafts(&copy.model))
+            .collect();
         let drafts = self.folder.join(DRAFTS);
-        let sweep = move || {
-            let folders = fs::read_dir(drafts).into_iter().flatten().flatten();
-            for folder in folders.map(|entry| entry.path()).filter(|path| !kept.contains(path)) {
-                if let Err(error) = covey_os::folder::remove(&folder) {
-                    tracing::warn!(%error, "cannot delete an incomplete model");
-                }
-            }
-        };
-        drop(spawn_blocking(sweep).await);
+
+        // Whatever this sweep leaves behind is deleted by a later one.
+        let _ = spawn_blocking(move || delete_drafts(&drafts, &kept)).await;
     }
 
+    /// Changes the stored copy that `record` stands for, unless it was withdrawn.
     fn update(&self, record: &CopyRecord, change: impl FnOnce(&mut CopyRecord)) {
         self.edit(|table| {
             if let Some(copy) = table.copies.iter_mut().find(|copy| copy.is_for(record)) {
@@ -286,24 +321,47 @@ impl CopyQueue {
         });
     }
 
-    /// Saves the table. After a failure the copies continue, and [`Self::save_error`] has the cause.
+    /// Saves the table. After a failure the copies continue, and [`Self::save_error`] returns the
+    /// cause.
     pub(super) async fn try_save(&self) {
-        drop(self.save().await);
+        let _ = self.save().await;
     }
 
     async fn save(&self) -> Result<(), CopyError> {
+        // The guard moves into the blocking task, so writes stay in order even if this future is
+        // dropped.
         let file = Arc::clone(&self.file).lock_owned().await;
         let table = self.table.clone();
-        let write = move || {
+        let write = spawn_blocking(move || {
             let bytes = serde_json::to_vec(&*table.borrow())?;
             volume::replace_private(&file, &bytes)
-        };
-        let result = spawn_blocking(write).await.map_err(io::Error::other).flatten();
-        let error = result.as_ref().err().map(ToString::to_string);
+        });
+        let result = write.await.map_err(io::Error::other).flatten();
+
         // The first failure wakes the runner, which repeats the write.
         self.table.send_if_modified(|table| {
-            mem::replace(&mut table.save_error, error).is_none() && result.is_err()
+            let is_first_failure = result.is_err() && table.save_error.is_none();
+            table.save_error = result.as_ref().err().map(ToString::to_string);
+            is_first_failure
         });
+
         result.map_err(|error| CopyError::Refused(format!("the change cannot be saved: {error}")))
+    }
+}
+
+/// Deletes all folders in `drafts` except the `kept` ones. Blocks on the disk.
+fn delete_drafts(drafts: &Path, kept: &[PathBuf]) {
+    // The folder does not exist before the first download.
+    let Ok(entries) = fs::read_dir(drafts) else { return };
+
+    for entry in entries.flatten() {
+        let folder = entry.path();
+        if kept.contains(&folder) {
+            continue;
+        }
+
+        if let Err(error) = covey_os::folder::remove(&folder) {
+            tracing::warn!(%error, "cannot delete an incomplete model");
+        }
     }
 }

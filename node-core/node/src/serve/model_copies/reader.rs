@@ -1,4 +1,8 @@
 //! Receiver's end of a tunnel to the source of a model.
+//!
+//! The source first lists the files of the model. The receiver then asks for one range at a time,
+//! either for its bytes or for its hash. Any failure of the tunnel counts as an interruption, after
+//! which the copy is tried again.
 
 use std::io;
 
@@ -30,7 +34,8 @@ impl SourceReader {
         source: &CopySource,
     ) -> Result<(Self, ModelListing), CopyError> {
         let request = ModelFilesRequest(source.item.clone());
-        Self::start(in_time(tunnel::open(net, source.node, &request)).await?).await
+        let tunnel = in_time(tunnel::open(net, source.node, &request)).await?;
+        Self::start(tunnel).await
     }
 
     /// Reads the contents of a model from an open tunnel.
@@ -56,11 +61,15 @@ impl SourceReader {
         if self.remaining == 0 {
             return Ok(None);
         }
+
         let mut chunk = BytesMut::with_capacity(CHUNK_LEN);
         let mut rest = (&mut self.tunnel).take(self.remaining);
-        if in_time(rest.read_buf(&mut chunk)).await? == 0 {
+        let length = in_time(rest.read_buf(&mut chunk)).await?;
+        if length == 0 {
+            // The source has closed the tunnel before the end of the range.
             return Err(unreachable_source());
         }
+
         self.remaining = rest.limit();
         Ok(Some(chunk.freeze()))
     }
@@ -75,6 +84,8 @@ pub(super) fn stream(
     try_unfold(None, move |reader| next_chunk(reader, net.clone(), source.clone(), range.clone()))
 }
 
+/// One step of `stream`: returns the next chunk, and the reader for the following step. `reader` is
+/// `None` in the first step.
 async fn next_chunk(
     reader: Option<SourceReader>,
     net: Net,
@@ -88,6 +99,7 @@ async fn next_chunk(
         reader.request(range).await?;
         reader
     };
+
     let chunk = reader.chunk().await?;
     Ok(chunk.map(|chunk| (chunk, Some(reader))))
 }
@@ -97,6 +109,10 @@ pub(super) fn unreachable_source() -> CopyError {
     CopyError::interrupted("the sending computer does not answer")
 }
 
+/// Runs one operation on a tunnel, which must succeed within `SILENCE_TIMEOUT`.
 async fn in_time<T>(step: impl Future<Output = io::Result<T>>) -> Result<T, CopyError> {
-    timeout(SILENCE_TIMEOUT, step).await.ok().and_then(Result::ok).ok_or_else(unreachable_source)
+    match timeout(SILENCE_TIMEOUT, step).await {
+        Ok(Ok(value)) => Ok(value),
+        _ => Err(unreachable_source()),
+    }
 }

@@ -64,6 +64,8 @@ impl LoopbackRegistry {
     /// Opens a free port.
     pub(super) async fn bind() -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
+
+        // Every user of this computer can reach the port, but cannot guess the name.
         let secret = entropy::bytes::<16>().map_err(|error| io::Error::other(error.to_string()))?;
         let repository = format!("{NAMESPACE}/{}", hex(&secret));
         let name = format!("{}/{repository}:latest", listener.local_addr()?);
@@ -78,6 +80,7 @@ impl LoopbackRegistry {
             .route(&format!("{prefix}/manifests/latest"), get(manifest))
             .route(&format!("{prefix}/blobs/{{digest}}"), get(layer))
             .with_state(Arc::new(RegistryState { model, errors }));
+
         let mut connections = FuturesUnordered::new();
         loop {
             tokio::select! {
@@ -101,36 +104,56 @@ async fn manifest(State(state): State<Arc<RegistryState>>) -> Response {
     ([(header::CONTENT_TYPE, MANIFEST_TYPE)], state.model.manifest.clone()).into_response()
 }
 
+/// Serves the whole layer, or the part that a `Range` header asks for.
 async fn layer(State(state): State<Arc<RegistryState>>, uri: Uri, headers: HeaderMap) -> Response {
-    let RegistryModel { net, source, layer, .. } = &state.model;
+    let layer = &state.model.layer;
     if !uri.path().ends_with(layer.digest.trim_start_matches("sha256:")) {
         return StatusCode::NOT_FOUND.into_response();
     }
-    let (status, offset, length, detail) = match headers.get(header::RANGE) {
-        // Ollama sends its further requests to `Location`, also without a redirect.
-        None => (StatusCode::OK, 0, layer.size, (header::LOCATION, uri.path().to_owned())),
-        Some(range) => {
-            let range = range.to_str().ok().and_then(|range| parse_range(range, layer.size));
-            let Some((first, last)) = range else {
-                return StatusCode::RANGE_NOT_SATISFIABLE.into_response();
-            };
-            let detail = (header::CONTENT_RANGE, format!("bytes {first}-{last}/{}", layer.size));
-            (StatusCode::PARTIAL_CONTENT, first, last - first + 1, detail)
-        }
+
+    let Some(range_header) = headers.get(header::RANGE) else {
+        // Ollama sends its further requests to `Location`, even without a redirect.
+        let response_headers = [
+            (header::LOCATION, uri.path().to_owned()),
+            (header::CONTENT_LENGTH, layer.size.to_string()),
+        ];
+        return (StatusCode::OK, response_headers, state.layer_body(0, layer.size)).into_response();
     };
-    let range = FileRange { name: layer.digest.clone(), offset, length };
-    let errors = state.errors.clone();
-    let bytes = reader::stream(net.clone(), source.clone(), range)
-        .inspect_err(move |error| drop(errors.try_send(error.clone())));
-    let headers = [detail, (header::CONTENT_LENGTH, length.to_string())];
-    (status, headers, Body::from_stream(bytes)).into_response()
+
+    let range = range_header.to_str().ok().and_then(|text| parse_range(text, layer.size));
+    let Some((first, last)) = range else {
+        return StatusCode::RANGE_NOT_SATISFIABLE.into_response();
+    };
+
+    let length = last - first + 1;
+    let response_headers = [
+        (header::CONTENT_RANGE, format!("bytes {first}-{last}/{}", layer.size)),
+        (header::CONTENT_LENGTH, length.to_string()),
+    ];
+    (StatusCode::PARTIAL_CONTENT, response_headers, state.layer_body(first, length)).into_response()
+}
+
+impl RegistryState {
+    /// Returns a body that streams a range of the layer from the source, and reports its errors.
+    fn layer_body(&self, offset: u64, length: u64) -> Body {
+        let RegistryModel { net, source, layer, .. } = &self.model;
+        let range = FileRange { name: layer.digest.clone(), offset, length };
+        let errors = self.errors.clone();
+
+        let bytes = reader::stream(net.clone(), source.clone(), range).inspect_err(move |error| {
+            // The channel is full if an earlier error is already ending the registry.
+            let _ = errors.try_send(error.clone());
+        });
+        Body::from_stream(bytes)
+    }
 }
 
 /// Returns the first and the last byte of a header `bytes=FIRST-[LAST]`, within `size` bytes.
 pub(super) fn parse_range(header: &str, size: u64) -> Option<(u64, u64)> {
-    let (first, last) = header.strip_prefix("bytes=")?.split_once('-')?;
-    let first = first.parse().ok()?;
-    let last = if last.is_empty() { u64::MAX } else { last.parse().ok()? };
-    let last = last.min(size.checked_sub(1)?);
-    (first <= last).then_some((first, last))
+    let (first_text, last_text) = header.strip_prefix("bytes=")?.split_once('-')?;
+    let first: u64 = first_text.parse().ok()?;
+    let requested_last = if last_text.is_empty() { u64::MAX } else { last_text.parse().ok()? };
+
+    let last = requested_last.min(size.checked_sub(1)?);
+    if first <= last { Some((first, last)) } else { None }
 }

@@ -1,4 +1,8 @@
 //! Receiver of copies: checks requests, and works through the queue, one copy at a time.
+//!
+//! A request is checked before it enters the queue, so that the requester learns of a refusal at
+//! once. The rights of the requester are checked again for each attempt, because a copy may wait
+//! for a long time. `pull` or `gguf` then transfers the bytes.
 
 use std::time::Duration;
 
@@ -19,7 +23,7 @@ use crate::base::{Base, requests::RequestQueue};
 
 /// Pause before the next attempt of an interrupted copy.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Timeout for the checks of a request, which is below that of the request itself.
+/// Timeout for the checks of a request. It is shorter than the timeout of the request itself.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// Maximum length of the name of a copy in bytes, as for the models in a list.
 const MAX_NAME_LEN: usize = 256;
@@ -31,6 +35,13 @@ pub(super) struct CopyRunner {
     host: Host,
     requests: RequestQueue,
     queue: CopyQueue,
+}
+
+/// Connection to a source whose model has passed the checks.
+struct CheckedCopySource {
+    reader: SourceReader,
+    listing: ModelListing,
+    total_bytes: u64,
 }
 
 /// Works on the pending copies, until the node stops.
@@ -51,8 +62,8 @@ impl CopyRunner {
         }
     }
 
-    /// Queues a copy from the first of `sources` that passes all checks. The error is that of the
-    /// first source.
+    /// Queues a copy from the first of `sources` that passes all checks. If none does, returns the
+    /// error of the first source.
     pub(super) async fn accept(
         &self,
         requester: NodeId,
@@ -68,19 +79,26 @@ impl CopyRunner {
             }
             Err(first_error.unwrap_or_else(unreachable_source))
         };
-        let record = timeout(CHECK_TIMEOUT, Box::pin(search)).await;
-        self.queue.add(record.map_err(|_| unreachable_source())??).await
+
+        let record =
+            timeout(CHECK_TIMEOUT, Box::pin(search)).await.map_err(|_| unreachable_source())??;
+        self.queue.add(record).await
     }
 
+    /// Checks that a copy from `source` can begin, and returns its record for the queue.
     async fn check(&self, requester: NodeId, source: CopySource) -> Result<CopyRecord, CopyError> {
         let model = source.item.name().to_owned();
         if model.len() > MAX_NAME_LEN {
             return Err(CopyError::refused("the name of the model is too long"));
         }
-        let (_, listing, total_bytes) = self.open(requester, &source).await?;
+
+        let CheckedCopySource { listing, total_bytes, .. } = self.open(requester, &source).await?;
         if let ModelListing::Ollama { manifest } = &listing {
-            pull::has_model(pull::find_ollama(&self.host).await?, &model, manifest).await?;
+            // Only the error matters here: a different model may already have this name (K2).
+            let ollama = pull::find_ollama(&self.host).await?;
+            pull::has_model(ollama, &model, manifest).await?;
         }
+
         let view = ModelCopyView {
             model,
             from: source.node,
@@ -94,20 +112,28 @@ impl CopyRunner {
         Ok(CopyRecord::new(view, source.item, requester))
     }
 
-    /// Connects to a source, and checks its model and the rights of `requester`. Also returns the
-    /// size of the model in bytes.
+    /// Connects to a source, and checks its model and the rights of `requester`.
     async fn open(
         &self,
         requester: NodeId,
         source: &CopySource,
-    ) -> Result<(SourceReader, ModelListing, u64), CopyError> {
+    ) -> Result<CheckedCopySource, CopyError> {
         let (reader, listing) = SourceReader::open(&self.net, source).await?;
-        let views = self.requests.view_now().await;
-        let views = views.map_err(|_| CopyError::interrupted("the receiving computer stops"))?;
-        let member = views.nodes.iter().find(|node| node.id == requester);
-        let member = member.filter(|node| node.role >= Role::Operator).ok_or_else(|| {
-            CopyError::refused("the computer that asked for the copy is no longer an operator")
-        })?;
+
+        let views = self
+            .requests
+            .view_now()
+            .await
+            .map_err(|_| CopyError::interrupted("the receiving computer stops"))?;
+        let member = match views.nodes.iter().find(|node| node.id == requester) {
+            Some(member) if member.role >= Role::Operator => member,
+            _ => {
+                return Err(CopyError::refused(
+                    "the computer that asked for the copy is no longer an operator",
+                ));
+            }
+        };
+
         let sizes: Vec<u64> = match (&listing, &source.item) {
             (ModelListing::Gguf(files), _) => {
                 gguf::check_names(files)?;
@@ -116,8 +142,12 @@ impl CopyRunner {
             (ModelListing::Ollama { .. }, SourceItem::File { .. }) => return Err(gguf::not_gguf()),
             (ModelListing::Ollama { manifest }, SourceItem::Served { .. }) => {
                 // Adding a model manages the server, which sharing alone does not permit.
-                let mut own = views.nodes.iter().filter(|node| node.this);
-                if !member.this && !own.any(|node| node.programs == ProgramPolicy::Cluster) {
+                let is_own_request = member.this;
+                let is_open_to_cluster = views
+                    .nodes
+                    .iter()
+                    .any(|node| node.this && node.programs == ProgramPolicy::Cluster);
+                if !is_own_request && !is_open_to_cluster {
                     return Err(CopyError::refused(
                         "the receiving computer does not let other computers run programs, or \
                          change its Ollama; start the copy on that computer",
@@ -126,15 +156,21 @@ impl CopyRunner {
                 layers::parse(manifest)?.iter().map(|layer| layer.size).collect()
             }
         };
-        Ok((reader, listing, sizes.into_iter().fold(0, u64::saturating_add)))
+
+        let total_bytes = sizes.into_iter().fold(0, u64::saturating_add);
+        Ok(CheckedCopySource { reader, listing, total_bytes })
     }
 
+    /// Makes one attempt for each pending copy, and repeats that after a change or a pause.
     async fn work(&self) {
         let mut changes = self.queue.changes();
         loop {
+            // A change from here on starts the next round without a pause.
             changes.mark_unchanged();
             self.queue.sweep().await;
+
             for record in self.queue.pending() {
+                // A copy that is cancelled or replaced stops at once.
                 tokio::select! {
                     biased;
                     () = self.queue.withdrawn(&record) => {}
@@ -144,9 +180,11 @@ impl CopyRunner {
                 }
                 self.queue.sweep().await;
             }
+
             if self.queue.save_error().is_some() {
                 self.queue.try_save().await;
             }
+
             let is_waiting = !self.queue.pending().is_empty() || self.queue.save_error().is_some();
             tokio::select! {
                 _ = changes.changed() => {}
@@ -158,17 +196,26 @@ impl CopyRunner {
     /// Copies a model until it is complete or a step fails. Returns the path of a GGUF file.
     async fn attempt(&self, record: &CopyRecord) -> Result<Option<String>, CopyError> {
         let source = record.source();
-        let (reader, listing, total_bytes) = self.open(record.requester, &source).await?;
+        let CheckedCopySource { reader, listing, total_bytes } =
+            self.open(record.requester, &source).await?;
         let verified = self.queue.begin(record, &listing, total_bytes);
         let progress = |done_bytes: u64| self.queue.set_progress(record, done_bytes);
+
         match &listing {
             ModelListing::Ollama { manifest } => {
+                // The pull opens a separate tunnel for each range that it reads.
                 drop(reader);
+
                 let ollama = pull::find_ollama(&self.host).await?;
-                let net = &self.net;
-                let pull =
-                    OllamaPull { ollama, net, source: &source, manifest, progress: &progress };
-                pull.run().await.map(|()| None)
+                let pull = OllamaPull {
+                    ollama,
+                    net: &self.net,
+                    source: &source,
+                    manifest,
+                    progress: &progress,
+                };
+                pull.run().await?;
+                Ok(None)
             }
             ModelListing::Gguf(files) => {
                 let folder = &*self.queue.folder;

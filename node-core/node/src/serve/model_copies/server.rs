@@ -1,4 +1,7 @@
-//! Requests of the node to the shared model servers on its computer, past their filter.
+//! HTTP client for the shared model servers on this computer.
+//!
+//! A copy has to manage a server, for example to add a model. The gateway's filter refuses such
+//! requests, so this client connects directly to the server's port on loopback.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -26,25 +29,33 @@ const MAX_ERROR_CHARS: usize = 300;
 
 /// Model server at a port on loopback.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct ServerClient(u16);
+pub(super) struct ServerClient {
+    port: u16,
+}
 
 /// Response whose body is still arriving; dropping it cancels the request.
 pub(super) struct PendingResponse {
     pub(super) status: StatusCode,
     pub(super) body: Body,
+    /// Task that drives the connection. It must be kept until the body has been read.
     pub(super) connection: Task,
 }
 
 impl ServerClient {
     /// Returns the servers of the agents on this node.
     pub(super) fn all(host: &Host) -> Vec<(Name, Self)> {
-        let servers = host.active_agents().into_iter().filter_map(|agent| {
-            let ports = host.ports(&agent.name, agent.epoch)?;
-            let (port, _) =
-                ports.into_iter().find(|(_, protocol)| *protocol == PortProtocol::Openai)?;
-            Some((agent.name, Self(port)))
-        });
-        servers.collect()
+        let mut servers = Vec::new();
+        for agent in host.active_agents() {
+            let Some(ports) = host.ports(&agent.name, agent.epoch) else { continue };
+
+            let model_port =
+                ports.into_iter().find(|(_, protocol)| *protocol == PortProtocol::Openai);
+            if let Some((port, _)) = model_port {
+                servers.push((agent.name, Self { port }));
+            }
+        }
+
+        servers
     }
 
     /// Returns `true` if the server reports a version as Ollama does.
@@ -60,8 +71,8 @@ impl ServerClient {
         path: &str,
         body: Option<Value>,
     ) -> Result<Value, CopyError> {
-        let (status, body) = self.exchange(method, path, body).await?;
-        if status.is_success() { Ok(body) } else { Err(refusal(status, &body)) }
+        let (status, reply) = self.exchange(method, path, body).await?;
+        if status.is_success() { Ok(reply) } else { Err(refusal(status, &reply)) }
     }
 
     /// Sends a request, and returns its response; a body that is not JSON becomes `null`.
@@ -71,7 +82,11 @@ impl ServerClient {
         path: &str,
         body: Option<Value>,
     ) -> Result<(StatusCode, Value), CopyError> {
-        let body = body.map_or_else(Body::empty, |body| Body::from(body.to_string()));
+        let body = match body {
+            Some(json) => Body::from(json.to_string()),
+            None => Body::empty(),
+        };
+
         let exchange = async { self.send(method, path, body).await?.json().await };
         timeout(RESPONSE_TIMEOUT, exchange).await.map_err(|_| silent_server())?
     }
@@ -86,15 +101,18 @@ impl ServerClient {
         let request = Request::builder()
             .method(method)
             .uri(path)
-            .header(header::HOST, format!("{}:{}", Ipv4Addr::LOCALHOST, self.0))
+            .header(header::HOST, format!("{}:{}", Ipv4Addr::LOCALHOST, self.port))
             .body(body)
             .map_err(|error| CopyError::Refused(error.to_string()))?;
-        let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.0)).await;
-        let stream = TokioIo::new(stream.map_err(|_| silent_server())?);
+
+        let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port))
+            .await
+            .map_err(|_| silent_server())?;
         let (mut sender, connection) =
-            http1::handshake::<_, Body>(stream).await.map_err(|_| silent_server())?;
+            http1::handshake::<_, Body>(TokioIo::new(stream)).await.map_err(|_| silent_server())?;
         // An error of the connection reaches the caller through the response or its body.
         let connection = Task::spawn(connection.map(drop));
+
         let response = sender.send_request(request).await.map_err(|_| silent_server())?;
         let status = response.status();
         Ok(PendingResponse { status, body: Body::new(response.into_body()), connection })
@@ -112,13 +130,13 @@ impl PendingResponse {
 
 /// Returns the error for a response of Ollama that reports a failure.
 pub(super) fn refusal(status: StatusCode, body: &Value) -> CopyError {
-    let text = body.get("error").and_then(Value::as_str).unwrap_or(status.as_str());
-    let text: String = text.chars().take(MAX_ERROR_CHARS).collect();
-    CopyError::Refused(if text.contains("digest mismatch") {
-        "the model is damaged: its contents do not match their hash".to_owned()
-    } else {
-        format!("Ollama reports an error: {text}")
-    })
+    let full_text = body.get("error").and_then(Value::as_str).unwrap_or(status.as_str());
+    let text: String = full_text.chars().take(MAX_ERROR_CHARS).collect();
+    if text.contains("digest mismatch") {
+        return CopyError::refused("the model is damaged: its contents do not match their hash");
+    }
+
+    CopyError::Refused(format!("Ollama reports an error: {text}"))
 }
 
 /// Returns the error for a server that is absent or silent.

@@ -1,4 +1,8 @@
 //! Source of a copy: finds the files of a model, and sends parts of them.
+//!
+//! `serve` handles the tunnel that a receiver opens. It opens all files of the model first, and the
+//! receiver can then name only these files, never a path (K3). A shared server, Ollama or
+//! llama.cpp, is asked where it keeps its model.
 
 use std::{
     collections::BTreeMap,
@@ -38,8 +42,14 @@ const MAX_MANIFEST_LEN: u64 = 32 << 10;
 /// Model whose files are open.
 pub(super) struct OpenModel {
     listing: ModelListing,
-    /// Files by their listed name, each with its modification time at the opening.
-    files: BTreeMap<String, (File, u64)>,
+    /// Files by their listed name.
+    files: BTreeMap<String, OpenModelFile>,
+}
+
+struct OpenModelFile {
+    file: File,
+    /// Modification time when the file was opened, in microseconds since the Unix epoch.
+    modified_us: u64,
 }
 
 /// Serves the model `item` to the member `from`, until that member closes the tunnel.
@@ -59,8 +69,9 @@ pub(super) async fn serve(
             Err(CopyError::refused("the sending computer no longer offers the file"))
         }
     };
+
     // Every exchange ends with an error, as the receiver closes the tunnel when it is done.
-    drop(send(model, tunnel).await);
+    let _ = send(model, tunnel).await;
 }
 
 /// Sends the listing of a model, and answers requests for its files.
@@ -73,23 +84,29 @@ pub(super) async fn send(
         Err(error) => (Err(error), BTreeMap::new()),
     };
     tunnel::write(&mut tunnel, &listing).await?;
+
     loop {
         let request: FileRequest = timeout(SILENCE_TIMEOUT, tunnel::read(&mut tunnel)).await??;
         let (FileRequest::Read(range) | FileRequest::Checksum(range)) = &request;
-        let (file, opened_us) = files.get_mut(&range.name).ok_or(ErrorKind::NotFound)?;
-        if matches!(request, FileRequest::Read(_)) {
-            send_bytes(file, range.offset, range.length, &mut tunnel).await?;
-        } else {
-            let hash = gguf::checksum(file, range).await?;
-            // The hashes of one tunnel have to describe one version of the file.
-            if modified_us(&file.metadata().await?) != *opened_us {
-                return Err(ErrorKind::InvalidData.into());
+        let opened = files.get_mut(&range.name).ok_or(ErrorKind::NotFound)?;
+
+        match &request {
+            FileRequest::Read(_) => {
+                send_bytes(&mut opened.file, range.offset, range.length, &mut tunnel).await?;
             }
-            tunnel::write(&mut tunnel, &hash).await?;
+            FileRequest::Checksum(_) => {
+                let hash = gguf::checksum(&mut opened.file, range).await?;
+                // The hashes of one tunnel have to describe one version of the file.
+                if modified_us(&opened.file.metadata().await?) != opened.modified_us {
+                    return Err(ErrorKind::InvalidData.into());
+                }
+                tunnel::write(&mut tunnel, &hash).await?;
+            }
         }
     }
 }
 
+/// Sends exactly `length` bytes of a file; fails if the file ends earlier.
 async fn send_bytes(
     file: &mut File,
     offset: u64,
@@ -104,31 +121,49 @@ async fn send_bytes(
 
 /// Asks the server of `agent` where it keeps `model`, and opens the files.
 async fn open_served(host: &Host, agent: &Name, model: String) -> Result<OpenModel, CopyError> {
-    let server = ServerClient::all(host).into_iter().find(|(name, _)| name == agent);
-    let (_, server) = server.ok_or_else(|| {
-        CopyError::Interrupted(format!(
+    let found = ServerClient::all(host).into_iter().find(|(name, _)| name == agent);
+    let Some((_, server)) = found else {
+        return Err(CopyError::Interrupted(format!(
             "{agent} is no running model server on the sending computer"
-        ))
-    })?;
+        )));
+    };
+
     if server.is_ollama().await? {
-        let shown = server.call(Method::POST, "/api/show", Some(json!({ "model": model }))).await?;
-        let store = shown.get("modelfile").and_then(Value::as_str).and_then(layers::store_of);
-        let (store, manifest) = store.zip(layers::manifest_path(&model)).ok_or_else(|| {
-            CopyError::refused("Ollama has no GGUF weights for the model on the sending computer")
-        })?;
-        return blocking(move || open_layers(&store, &manifest)).await;
+        open_from_ollama(server, &model).await
+    } else {
+        open_from_llama_cpp(server, agent).await
     }
+}
+
+/// Opens a model of Ollama, whose Modelfile reveals the folder of the store.
+async fn open_from_ollama(server: ServerClient, model: &str) -> Result<OpenModel, CopyError> {
+    let shown = server.call(Method::POST, "/api/show", Some(json!({ "model": model }))).await?;
+    let store = shown.get("modelfile").and_then(Value::as_str).and_then(layers::store_of);
+    let (Some(store), Some(manifest)) = (store, layers::manifest_path(model)) else {
+        return Err(CopyError::refused(
+            "Ollama has no GGUF weights for the model on the sending computer",
+        ));
+    };
+
+    blocking(move || open_layers(&store, &manifest)).await
+}
+
+/// Opens the GGUF file that a server reports at `/props`, as llama.cpp does.
+async fn open_from_llama_cpp(server: ServerClient, agent: &Name) -> Result<OpenModel, CopyError> {
     let (status, properties) = server.exchange(Method::GET, "/props", None).await?;
     if status.is_server_error() {
         return Err(CopyError::Interrupted(format!("{agent} is loading its model")));
     }
-    let path = properties.get("model_path").and_then(Value::as_str).map(PathBuf::from);
-    let path = path.filter(|path| path.is_absolute()).ok_or_else(|| {
-        CopyError::Refused(format!(
+
+    let reported = properties.get("model_path").and_then(Value::as_str).unwrap_or_default();
+    let path = PathBuf::from(reported);
+    if !path.is_absolute() {
+        return Err(CopyError::Refused(format!(
             "{agent} does not report the whole path of its model; choose the GGUF file on the \
              computer that has it"
-        ))
-    })?;
+        )));
+    }
+
     blocking(move || open_gguf(&path)).await
 }
 
@@ -137,22 +172,28 @@ async fn open_served(host: &Host, agent: &Name, model: String) -> Result<OpenMod
 /// The server names the store, and may be a confined program. Links that leave the folder of the
 /// layers are therefore refused: they could lead to any file of the node's user.
 pub(super) fn open_layers(store: &Path, manifest: &Path) -> Result<OpenModel, CopyError> {
-    let error = |error: io::Error| read_error(store, &error);
+    let unreadable = |error: io::Error| read_error(store, &error);
+
     let mut text = String::new();
-    let manifest = open_regular(&store.join(manifest)).map_err(error)?;
-    manifest.take(MAX_MANIFEST_LEN).read_to_string(&mut text).map_err(error)?;
-    let blobs = Dir::open_ambient_dir(store.join("blobs"), ambient_authority()).map_err(error)?;
+    let manifest_file = open_regular(&store.join(manifest)).map_err(unreadable)?;
+    manifest_file.take(MAX_MANIFEST_LEN).read_to_string(&mut text).map_err(unreadable)?;
+
+    // `Dir` refuses every path and link that leads out of the folder.
+    let blobs =
+        Dir::open_ambient_dir(store.join("blobs"), ambient_authority()).map_err(unreadable)?;
     let mut files = BTreeMap::new();
     for layer in layers::parse(&text)? {
         let name = layer.digest.replace(':', "-");
-        let metadata = blobs.metadata(&name).map_err(error)?;
+        let metadata = blobs.metadata(&name).map_err(unreadable)?;
         if !metadata.is_file() || metadata.len() != layer.size {
             return Err(CopyError::refused("the model is damaged on the sending computer"));
         }
-        let file = blobs.open(&name).map_err(error)?.into_std();
-        let modified = modified_us(&file.metadata().map_err(error)?);
-        files.insert(layer.digest, (File::from_std(file), modified));
+
+        let file = blobs.open(&name).map_err(unreadable)?.into_std();
+        let modified_us = modified_us(&file.metadata().map_err(unreadable)?);
+        files.insert(layer.digest, OpenModelFile { file: File::from_std(file), modified_us });
     }
+
     Ok(OpenModel { listing: ModelListing::Ollama { manifest: text }, files })
 }
 
@@ -160,22 +201,23 @@ pub(super) fn open_layers(store: &Path, manifest: &Path) -> Result<OpenModel, Co
 pub(super) fn open_gguf(path: &Path) -> Result<OpenModel, CopyError> {
     let mut listed = Vec::new();
     let mut files = BTreeMap::new();
-    for (name, path) in gguf::parts(path)? {
-        let error = |error: io::Error| read_error(&path, &error);
-        let mut file = open_regular(&path).map_err(error)?;
+    for (name, part_path) in gguf::parts(path)? {
+        let mut file = open_regular(&part_path).map_err(|error| read_error(&part_path, &error))?;
         let mut magic = [0; 4];
         if file.read_exact(&mut magic).is_err() || magic != *b"GGUF" {
             return Err(gguf::not_gguf());
         }
-        let metadata = file.metadata().map_err(error)?;
+
+        let metadata = file.metadata().map_err(|error| read_error(&part_path, &error))?;
         let modified_us = modified_us(&metadata);
         listed.push(GgufFile { name: name.clone(), size: metadata.len(), modified_us });
-        files.insert(name, (File::from_std(file), modified_us));
+        files.insert(name, OpenModelFile { file: File::from_std(file), modified_us });
     }
+
     Ok(OpenModel { listing: ModelListing::Gguf(listed), files })
 }
 
-/// Opens a regular file. The opening of a named pipe would block.
+/// Opens a file only if it is a regular file, because opening a named pipe would block.
 fn open_regular(path: &Path) -> io::Result<fs::File> {
     if fs::metadata(path)?.is_file() {
         fs::File::open(path)
@@ -184,9 +226,11 @@ fn open_regular(path: &Path) -> io::Result<fs::File> {
     }
 }
 
+/// Returns the modification time in microseconds since the Unix epoch, or 0 if it is unknown.
 fn modified_us(metadata: &Metadata) -> u64 {
-    let age = metadata.modified().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-    age.and_then(|age| age.as_micros().try_into().ok()).unwrap_or_default()
+    let Ok(modified) = metadata.modified() else { return 0 };
+    let since_epoch = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
+    since_epoch.as_micros().try_into().unwrap_or_default()
 }
 
 fn read_error(path: &Path, error: &io::Error) -> CopyError {

@@ -1,4 +1,8 @@
 //! Responses of model servers, which are forwarded unchanged while their tokens are counted.
+//!
+//! The gateway wraps each response in a `MeteredBody`. Servers report their usage at the end of a
+//! response, so only the last bytes are kept. If a stream breaks off, the body ends with an error
+//! event, because the HTTP status has already been sent.
 
 use std::{
     borrow::Cow,
@@ -72,12 +76,16 @@ impl<B> MeteredBody<B> {
         request: ModelRequest,
         sent_at: Instant,
     ) -> Self {
-        let content_type =
-            headers.get(header::CONTENT_TYPE).and_then(|content_type| content_type.to_str().ok());
-        let is_of_type = |kind: &str| content_type.is_some_and(|text| text.starts_with(kind));
-        let has_line_events = is_of_type("application/x-ndjson");
-        let is_stream = has_line_events || is_of_type("text/event-stream");
-        let output_start = Some(sent_at).filter(|_| !is_stream);
+        let content_type = headers
+            .get(header::CONTENT_TYPE)
+            .and_then(|value| value.to_str().ok())
+            .unwrap_or_default();
+        let has_line_events = content_type.starts_with("application/x-ndjson");
+        let is_stream = has_line_events || content_type.starts_with("text/event-stream");
+
+        // Only a stream shows when the output starts. Other responses are timed from the request.
+        let output_start = if is_stream { None } else { Some(sent_at) };
+
         Self {
             body: Some(body),
             is_stream,
@@ -92,9 +100,11 @@ impl<B> MeteredBody<B> {
     fn server_lost_event(&self, reason: &dyn Display) -> Bytes {
         let message = format!("the model server was lost within its answer: {reason}");
         let event = self.request.dialect.error_event(&ModelError::Lost(message));
-        // Clients would skip an error that continues a broken line, as a field of unknown name.
-        let is_apart = self.meter.has_line_events || self.meter.tail.ends_with(b"\n\n");
-        let separator = if is_apart { "" } else { "\n\n" };
+
+        // The error must start an event of its own. If it continued a broken line, clients would
+        // take it for an unknown field and skip it.
+        let is_between_events = self.meter.has_line_events || self.meter.tail.ends_with(b"\n\n");
+        let separator = if is_between_events { "" } else { "\n\n" };
         format!("{separator}{event}").into()
     }
 }
@@ -113,6 +123,7 @@ where
     ) -> Poll<Option<Result<Frame<Bytes>, B::Error>>> {
         let this = self.get_mut();
         let Some(body) = &mut this.body else { return Poll::Ready(None) };
+
         let frame = ready!(Pin::new(body).poll_frame(context));
         match &frame {
             Some(Ok(frame)) => {
@@ -132,35 +143,44 @@ where
             }
             Some(Err(_)) | None => this.body = None,
         }
+
         Poll::Ready(frame)
     }
 }
 
 impl<B> Drop for MeteredBody<B> {
     fn drop(&mut self) {
-        let (input, output) = self.meter.tokens();
-        let duration = self.output_start.map(|output_start| output_start.elapsed());
-        let duration = duration.filter(|duration| *duration >= MIN_STREAM_DURATION);
-        let duration = duration.unwrap_or_else(|| self.sent_at.elapsed());
-        self.request.record_response(input, output, duration);
+        let (input_tokens, output_tokens) = self.meter.tokens();
+        let duration = match self.output_start.map(|start| start.elapsed()) {
+            Some(duration) if duration >= MIN_STREAM_DURATION => duration,
+            _ => self.sent_at.elapsed(),
+        };
+
+        self.request.record_response(input_tokens, output_tokens, duration);
     }
 }
 
 impl TokenMeter {
+    /// Counts the events in the next piece of the response, and updates the tail.
     fn read(&mut self, data: &[u8]) {
         for byte in data {
             match byte {
                 b'\n' => {
-                    self.events += u64::from(self.is_line_empty || self.has_line_events);
+                    if self.is_line_empty || self.has_line_events {
+                        self.events += 1;
+                    }
                     self.is_line_empty = !self.is_line_empty;
                 }
                 b'\r' => {}
                 _ => self.is_line_empty = false,
             }
         }
-        self.tail.extend(data.get(data.len().saturating_sub(TAIL_LEN)..).unwrap_or_default());
+
+        let tail_start = data.len().saturating_sub(TAIL_LEN);
+        self.tail.extend(data.get(tail_start..).unwrap_or_default());
+
+        // The tail may grow to twice its length, because each truncation moves the remaining bytes.
         let surplus = self.tail.len().saturating_sub(TAIL_LEN);
-        // Truncates rarely, because the remaining bytes have to be moved.
         if surplus > TAIL_LEN {
             drop(self.tail.drain(..surplus));
         }
@@ -189,17 +209,20 @@ impl TokenMeter {
     fn number_of(&self, label: &str) -> Option<u64> {
         let text = self.text();
         let (_, rest) = text.rsplit_once(label)?;
-        rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()
+        let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
+        digits.parse().ok()
     }
 
+    /// Parses the last field `usage` of the response; `None` if it is missing or `null`.
     fn reported_usage(&self) -> Option<ReportedUsage> {
         let text = self.text();
         let (_, rest) = text.rsplit_once("\"usage\"")?;
         let rest = rest.trim_start().strip_prefix(':')?;
-        serde_json::Deserializer::from_str(rest)
-            .into_iter::<Option<ReportedUsage>>()
-            .next()?
-            .ok()?
+
+        // More text follows the value, which `serde_json::from_str` would reject.
+        let mut values =
+            serde_json::Deserializer::from_str(rest).into_iter::<Option<ReportedUsage>>();
+        values.next()?.ok()?
     }
 }
 

@@ -1,4 +1,9 @@
-//! Servers that may answer a request for a model, by the settings for aliases and priorities.
+//! Servers that may answer a request for a model.
+//!
+//! A request names a model, or an alias that the settings map to several models. This module finds
+//! the matching servers and describes their load and speed; `choice` then ranks them. A hosted API
+//! runs outside the cluster, so it gets no request for a model that the cluster's own servers have,
+//! unless the settings select it.
 
 #[cfg(test)]
 mod tests;
@@ -35,7 +40,7 @@ pub enum ServerPriority {
     Separate,
 }
 
-/// Knowledge for the choice of a server, besides the reports.
+/// Inputs to the choice of a server, besides the reports of the members.
 #[derive(Debug, Default)]
 pub(super) struct Routing {
     pub(super) settings: Arc<Values>,
@@ -45,7 +50,7 @@ pub(super) struct Routing {
     pub(super) local_names: LocalNames,
     /// Reason why the file of `local_names` is out of date.
     pub(super) save_error: Option<String>,
-    /// Records by server and by the server's id of the model.
+    /// Measurements of this node, by server and by the server's id of the model.
     pub(super) speeds: BTreeMap<Name, BTreeMap<String, SpeedRecord>>,
 }
 
@@ -71,10 +76,12 @@ pub(super) struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
+    /// Whether the node of the server has missed its last few reports.
     pub(super) fn is_silent(&self) -> bool {
         self.age > REPORT_TIMEOUT
     }
 
+    /// Whether the report is too old for the model to stay listed.
     pub(super) fn is_expired(&self) -> bool {
         self.age >= MODEL_TTL
     }
@@ -105,20 +112,31 @@ impl Routing {
 
     /// Returns the models of an alias; empty for any other name. Aliases do not nest.
     fn alias_targets(&self, name: &str) -> &[String] {
-        let mut aliases = self.settings.model_aliases.iter();
-        let alias = aliases.find(|(alias, _)| is_same_model(alias, name));
-        alias.map(|(_, targets)| targets).unwrap_or_default()
+        for (alias, targets) in self.settings.model_aliases.iter() {
+            if is_same_model(alias, name) {
+                return targets;
+            }
+        }
+
+        &[]
     }
 
     /// Returns the speeds that this node has measured, for its report.
     pub(super) fn reported_speeds(&self) -> Vec<ModelSpeed> {
-        let speeds = self.speeds.iter().flat_map(|(agent, records)| {
-            records.iter().filter_map(move |(id, record)| {
-                let token_us = record.settled_token_time()?.as_micros().try_into().ok()?;
-                Some(ModelSpeed { agent: agent.clone(), model: id.clone(), token_us })
-            })
-        });
-        speeds.take(MAX_REPORTED_SPEEDS).collect()
+        let mut speeds = Vec::new();
+        for (agent, records) in &self.speeds {
+            for (id, record) in records {
+                let Some(token_time) = record.settled_token_time() else { continue };
+                let Ok(token_us) = u64::try_from(token_time.as_micros()) else { continue };
+
+                speeds.push(ModelSpeed { agent: agent.clone(), model: id.clone(), token_us });
+                if speeds.len() == MAX_REPORTED_SPEEDS {
+                    return speeds;
+                }
+            }
+        }
+
+        speeds
     }
 
     /// Returns the record of a server's model, which is created if necessary.
@@ -128,33 +146,53 @@ impl Routing {
 }
 
 impl ModelTable {
-    /// Iterates over the models of all servers, also those of expired reports.
+    /// Iterates over the models of all servers, even if their report has expired.
     pub(super) fn served_models(&self) -> impl Iterator<Item = Candidate<'_>> {
-        let local = self.local.iter();
-        let local = local.map(|(agent, (models, _))| (agent, models, None, Duration::ZERO));
-        let remote = self.reports.iter().flat_map(|(node, (report, arrived_at))| {
-            let age = arrived_at.elapsed();
-            report.servers.iter().map(move |it| (&it.agent, &it.models, Some(*node), age))
+        let local = self.local.iter().flat_map(|(agent, (models, _))| {
+            models.iter().map(move |model| Candidate {
+                agent,
+                model,
+                node: None,
+                age: Duration::ZERO,
+            })
         });
-        local.chain(remote).flat_map(|(agent, models, node, age)| {
-            models.iter().map(move |model| Candidate { agent, model, node, age })
-        })
+
+        let remote = self.reports.iter().flat_map(|(reporter, (report, arrived_at))| {
+            let node = Some(*reporter);
+            let age = arrived_at.elapsed();
+            report.servers.iter().flat_map(move |server| {
+                let agent = &server.agent;
+                server.models.iter().map(move |model| Candidate { agent, model, node, age })
+            })
+        });
+
+        local.chain(remote)
     }
 
-    /// Returns the servers that may get a request for `name`, also those of expired reports. A
-    /// server with several models of an alias appears with the first.
+    /// Returns the servers that may get a request for `name`, even if their report has expired. A
+    /// server that has several models of an alias appears once, with the first of these models.
     pub(super) fn candidates(&self, name: &str) -> Vec<Candidate<'_>> {
         let targets = self.routing.alias_targets(name);
-        // The name of an alias chooses no hosted model that happens to have the same name.
-        let names = targets.iter().map(|target| (target.as_str(), true));
+        let is_alias = !targets.is_empty();
+        // An alias must not select a hosted model that merely happens to have the alias's name.
+        let wanted_models =
+            targets.iter().map(|target| (target.as_str(), true)).chain(once((name, !is_alias)));
+
         let mut candidates = Vec::<Candidate<'_>>::new();
-        for (name, is_chosen) in names.chain(once((name, targets.is_empty()))) {
-            for found in self.served_models().filter(|it| matches_model_name(&it.model.id, name)) {
-                let priority = self.routing.priority(found.agent, found.model);
-                if priority == ServerPriority::Separate && (!is_chosen || self.is_local(name)) {
+        for (wanted, may_be_hosted) in wanted_models {
+            for found in self.served_models() {
+                if !matches_model_name(&found.model.id, wanted) {
                     continue;
                 }
-                // An agent that has moved appears in the reports of both nodes.
+
+                // Prompts for a model of the cluster's own servers must not leave the cluster.
+                let priority = self.routing.priority(found.agent, found.model);
+                let is_separate = priority == ServerPriority::Separate;
+                if is_separate && (!may_be_hosted || self.is_local(wanted)) {
+                    continue;
+                }
+
+                // An agent that has moved appears in the reports of both nodes. The newer one wins.
                 match candidates.iter_mut().find(|known| known.agent == found.agent) {
                     Some(known) if known.node != found.node && found.age < known.age => {
                         *known = found;
@@ -164,67 +202,91 @@ impl ModelTable {
                 }
             }
         }
+
         candidates
     }
 
     /// Returns `true` if a server of the cluster itself has the model, or had it when it last ran.
     pub(super) fn is_local(&self, name: &str) -> bool {
-        let listed = self.served_models().filter(|it| !it.model.facts.is_hosted);
-        let listed = listed.map(|it| it.model.id.as_str());
-        let reported = self.fresh_reports().flat_map(|report| &report.local_names);
-        let mut ids =
-            listed.chain(self.routing.local_names.ids()).chain(reported.map(String::as_str));
-        ids.any(|id| is_same_model(id, name))
+        let listed = self
+            .served_models()
+            .filter(|it| !it.model.facts.is_hosted)
+            .map(|it| it.model.id.as_str());
+        let stored = self.routing.local_names.ids();
+        let reported =
+            self.fresh_reports().flat_map(|report| &report.local_names).map(String::as_str);
+
+        listed.chain(stored).chain(reported).any(|id| is_same_model(id, name))
     }
 
     /// Returns `true` if `name`, or a model of that alias, is a model of the cluster's own servers.
     pub(super) fn is_known(&self, name: &str) -> bool {
-        let targets = self.routing.alias_targets(name).iter().map(String::as_str);
-        targets.chain(once(name)).any(|name| self.is_local(name))
+        let targets = self.routing.alias_targets(name);
+        targets.iter().any(|target| self.is_local(target)) || self.is_local(name)
     }
 
-    /// Returns a server with its load and speed, as far as this node knows those of all members.
+    /// Describes the load and speed of a server, from this node's records and the members' reports.
     pub(super) fn host(&self, candidate: &Candidate<'_>) -> ModelHost {
         let Candidate { agent, model, node, .. } = *candidate;
-        let unused = SpeedRecord::default();
-        let records = self.routing.speeds.get(agent);
-        let record = records.and_then(|records| records.get(&model.id)).unwrap_or(&unused);
+        let empty_record = SpeedRecord::default();
+        let record = self
+            .routing
+            .speeds
+            .get(agent)
+            .and_then(|records| records.get(&model.id))
+            .unwrap_or(&empty_record);
+
         let reported_time = self
             .fresh_reports()
             .flat_map(|report| &report.speeds)
             .filter(|speed| speed.agent == *agent && speed.model == model.id)
             .map(|speed| Duration::from_micros(speed.token_us))
             .min();
-        let computer =
-            node.or(self.routing.own_node).and_then(|id| self.routing.computers.get(&id));
-        let size = computer.zip(model.facts.size_mib);
-        let residence = if model.facts.is_loaded != Some(false) || record.is_loaded() {
-            Residence::Loaded
-        } else if size.is_none_or(|(computer, size_mib)| computer.has_room_for(size_mib)) {
-            Residence::OnDisk
-        } else {
-            Residence::NoRoom
-        };
-        let in_flight = self.uses_of(agent).map(|(_, usage)| usage.in_flight);
+        // A single measurement may include loading the model, so a member's report is preferred.
+        let token_time = record.settled_token_time().or(reported_time).or(record.token_time());
+        let in_flight =
+            self.uses_of(agent).map(|(_, usage)| usage.in_flight).fold(0, u32::saturating_add);
+
         ModelHost {
             agent: agent.clone(),
             node,
             is_silent: candidate.is_silent(),
             priority: self.routing.priority(agent, model),
-            in_flight: in_flight.fold(0, u32::saturating_add),
-            residence,
-            token_time: record.settled_token_time().or(reported_time).or(record.token_time()),
+            in_flight,
+            residence: self.residence(candidate, record),
+            token_time,
             trial: record.trial(reported_time.is_some()),
             demand: record.demand(),
         }
     }
 
+    /// Determines whether a model is in memory, and otherwise whether its computer has room for it.
+    fn residence(&self, candidate: &Candidate<'_>, record: &SpeedRecord) -> Residence {
+        let facts = &candidate.model.facts;
+        if facts.is_loaded != Some(false) || record.is_loaded() {
+            return Residence::Loaded;
+        }
+
+        if let Some(node) = candidate.node.or(self.routing.own_node)
+            && let Some(computer) = self.routing.computers.get(&node)
+            && let Some(size_mib) = facts.size_mib
+            && !computer.has_room_for(size_mib)
+        {
+            return Residence::NoRoom;
+        }
+
+        Residence::OnDisk
+    }
+
     /// Counts a request for `name` in the records of all its servers. Returns the id of the model
     /// on `agent`, which gets the request.
     pub(super) fn count_request(&mut self, agent: &Name, name: &str) -> Option<String> {
-        let candidates = self.candidates(name).into_iter();
-        let models: Vec<(Name, String)> =
-            candidates.map(|it| (it.agent.clone(), it.model.id.clone())).collect();
+        let models: Vec<(Name, String)> = self
+            .candidates(name)
+            .into_iter()
+            .map(|it| (it.agent.clone(), it.model.id.clone()))
+            .collect();
+
         let mut chosen_id = None;
         for (server, id) in models {
             if server == *agent {
@@ -234,15 +296,20 @@ impl ModelTable {
                 self.routing.speed_mut(server, id).count_skip();
             }
         }
+
         chosen_id
     }
 }
 
-/// Returns `true` if `names` has an agent, or the agent of a replica such as `qwen.2`.
+/// Whether `names` contains an agent. A replica such as `qwen.2` is also selected by `qwen`.
 fn selects(names: &Names, agent: &Name) -> bool {
-    let replica = agent.as_str().rsplit_once('.').filter(|(_, end)| end.parse::<u32>().is_ok());
-    let parent = replica.and_then(|(parent, _)| Name::new(parent).ok());
-    names.has(agent) || parent.is_some_and(|parent| names.has(&parent))
+    if names.has(agent) {
+        return true;
+    }
+
+    let Some((parent, suffix)) = agent.as_str().rsplit_once('.') else { return false };
+    let is_replica = suffix.parse::<u32>().is_ok();
+    is_replica && Name::new(parent).is_ok_and(|parent| names.has(&parent))
 }
 
 /// Returns `true` if two names differ at most by the tag `:latest`.

@@ -9,8 +9,8 @@ use covey_types::{Name, NodeId};
 
 use super::{ServerPriority, Spread, speed::Trial};
 
-/// Maximum number of requests in flight by which a preferred server, or that of a conversation, may
-/// exceed the least busy server.
+/// Maximum number of requests in flight by which a preferred server, or the server of a
+/// conversation, may exceed the least busy server.
 ///
 /// Staying on a server reuses its cache of the earlier messages, but a longer queue would cost more
 /// than the cache saves.
@@ -30,7 +30,7 @@ const EVICTION_TIME: Duration = Duration::from_secs(30);
 /// then ignored, because further requests are likely to profit from it.
 const MIN_DEMAND: u32 = 3;
 
-/// Place of a model on a server.
+/// Whether a model is ready for use on a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Residence {
     /// The model is in memory, or the server does not report that.
@@ -47,7 +47,7 @@ pub(super) struct ModelHost {
     pub(super) agent: Name,
     /// Node of the server; `None` for this node.
     pub(super) node: Option<NodeId>,
-    /// `true` if the node of the server is silent.
+    /// Whether the node of the server has missed its last few reports.
     pub(super) is_silent: bool,
     pub(super) priority: ServerPriority,
     /// Requests in flight for all models of the server.
@@ -61,22 +61,59 @@ pub(super) struct ModelHost {
     pub(super) demand: u32,
 }
 
+/// Class of a server. A server of a lower tier is chosen first, whatever its load and speed.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Tier {
+    is_silent: bool,
+    is_fallback: bool,
+}
+
+/// Load and speed of the servers in the best tier, with which each server is compared.
+struct Baseline {
+    min_in_flight: u32,
+    /// Shortest time per token; `None` if no server is measured.
+    fastest: Option<Duration>,
+    /// Longest time per token, which is assumed for a server without a measurement.
+    slowest: Option<Duration>,
+    /// Whether enough requests arrive to justify loading the model on another server.
+    is_in_demand: bool,
+}
+
+impl ModelHost {
+    fn tier(&self) -> Tier {
+        Tier { is_silent: self.is_silent, is_fallback: self.priority >= ServerPriority::Fallback }
+    }
+}
+
+impl Baseline {
+    fn of(hosts: &[ModelHost]) -> Self {
+        let best_tier = hosts.iter().map(ModelHost::tier).min();
+        let rivals: Vec<&ModelHost> =
+            hosts.iter().filter(|host| Some(host.tier()) == best_tier).collect();
+
+        let fastest = rivals.iter().filter_map(|host| host.token_time).min();
+        let demand = rivals.iter().map(|host| host.demand).fold(0, u32::saturating_add);
+
+        Self {
+            min_in_flight: rivals.iter().map(|host| host.in_flight).min().unwrap_or_default(),
+            fastest,
+            slowest: rivals.iter().filter_map(|host| host.token_time).max(),
+            // Embeddings have no speed, so a second copy of their model would gain nothing.
+            is_in_demand: fastest.is_some() && demand >= MIN_DEMAND,
+        }
+    }
+}
+
 /// Sorts servers by preference. `previous_server` served the conversation before.
 pub(super) fn sort(
     hosts: &mut [ModelHost],
     previous_server: Option<&Name>,
     spread: Option<&Spread>,
 ) {
-    let tier = |host: &ModelHost| (host.is_silent, host.priority >= ServerPriority::Fallback);
-    let first_tier = hosts.iter().map(tier).min();
-    let rivals = || hosts.iter().filter(|host| Some(tier(host)) == first_tier);
-    let min_in_flight = rivals().map(|host| host.in_flight).min().unwrap_or_default();
-    let fastest = rivals().filter_map(|host| host.token_time).min();
-    let slowest = rivals().filter_map(|host| host.token_time).max();
-    let demand = rivals().map(|host| host.demand).fold(0, u32::saturating_add);
-    // Embeddings have no speed, so a second copy of their model would gain nothing.
-    let is_in_demand = fastest.is_some() && demand >= MIN_DEMAND;
+    let Baseline { min_in_flight, fastest, slowest, is_in_demand } = Baseline::of(hosts);
+
     hosts.sort_by_cached_key(|host| {
+        // The wait consists of loading the model, the answers in flight, and this answer.
         let token_time = host.token_time.or(slowest).unwrap_or(DEFAULT_TOKEN_TIME);
         let load_time = match host.residence {
             Residence::OnDisk if !is_in_demand => LOAD_TIME,
@@ -85,15 +122,20 @@ pub(super) fn sort(
         };
         let tokens = host.in_flight.saturating_add(1).saturating_mul(ANSWER_TOKENS);
         let wait = token_time.saturating_mul(tokens).saturating_add(load_time);
+
         let has_capacity = host.in_flight <= min_in_flight.saturating_add(MAX_EXTRA_LOAD);
         let is_preferred = host.priority == ServerPriority::Preferred && has_capacity;
-        let is_sticky = previous_server == Some(&host.agent)
-            && has_capacity
-            && fastest.is_none_or(|fastest| token_time <= fastest.saturating_mul(MAX_SLOWDOWN));
+        let is_fast_enough =
+            fastest.is_none_or(|fastest| token_time <= fastest.saturating_mul(MAX_SLOWDOWN));
+        let is_sticky = previous_server == Some(&host.agent) && has_capacity && is_fast_enough;
+
         let can_be_tried = fastest.is_some() && host.in_flight == 0 && load_time.is_zero();
-        let trial = host.trial.filter(|_| can_be_tried);
+        let trial = if can_be_tried { host.trial } else { None };
+
+        // The most important criterion comes first. Advantages are negated, because `false` sorts
+        // before `true`.
         (
-            tier(host),
+            host.tier(),
             spread.map(|spread| spread.requests_to(host.node)),
             !is_preferred,
             trial != Some(Trial::First),

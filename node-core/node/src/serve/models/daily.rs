@@ -27,6 +27,7 @@ impl DailyTokens {
     /// Adds tokens of this node.
     pub(super) fn add(&mut self, agent: &Name, writer: WriterKey, tokens: u64) {
         self.reset_on_new_day(today());
+
         let sum = self.entries.entry((agent.clone(), writer)).or_default();
         *sum = sum.saturating_add(tokens);
     }
@@ -34,19 +35,31 @@ impl DailyTokens {
     /// Merges the entries of another member, unless its clock shows another day.
     pub(super) fn merge(&mut self, other: &Self) {
         self.reset_on_new_day(today());
-        if other.day == self.day {
-            for (key, tokens) in &other.entries {
-                let count = self.entries.entry(key.clone()).or_default();
-                *count = (*count).max(*tokens);
-            }
+        if other.day != self.day {
+            return;
+        }
+
+        // An entry has a single writer and only grows, so the larger count is the newer one.
+        for (key, tokens) in &other.entries {
+            let count = self.entries.entry(key.clone()).or_default();
+            *count = (*count).max(*tokens);
         }
     }
 
     /// Returns the tokens that all members used on a server today.
     pub(super) fn used_by(&self, agent: &Name) -> u64 {
-        let entries =
-            self.entries.iter().filter(|((name, _), _)| name == agent && self.day == today());
-        entries.fold(0_u64, |sum, (_, tokens)| sum.saturating_add(*tokens))
+        if self.day != today() {
+            return 0;
+        }
+
+        let mut total = 0_u64;
+        for ((server, _writer), tokens) in &self.entries {
+            if server == agent {
+                total = total.saturating_add(*tokens);
+            }
+        }
+
+        total
     }
 
     fn reset_on_new_day(&mut self, today: u64) {

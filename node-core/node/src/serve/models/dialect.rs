@@ -1,4 +1,7 @@
 //! APIs in which clients speak to models, and the form that errors have in each.
+//!
+//! The path of a request determines its dialect. Covey words its own errors in that dialect, so
+//! that the client's library can parse them.
 
 use axum::{
     Json,
@@ -12,12 +15,12 @@ use super::ModelError;
 /// API of a request.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum ApiDialect {
-    /// API of OpenAI, apart from responses.
+    /// API of OpenAI, apart from `/v1/responses`.
     #[default]
     Openai,
-    /// Responses of OpenAI, whose streams have named events.
+    /// Responses API of OpenAI, whose streams have named events.
     Responses,
-    /// Messages of Anthropic.
+    /// Messages API of Anthropic.
     Anthropic,
     /// API of Ollama, whose streams are lines of JSON.
     Ollama,
@@ -40,6 +43,7 @@ impl ApiDialect {
     /// Returns the response for an error.
     pub(crate) fn respond(self, error: &ModelError) -> Response {
         let mut response = (error.status(), Json(self.error_body(error))).into_response();
+
         let headers = response.headers_mut();
         if error.status() == StatusCode::UNAUTHORIZED {
             headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
@@ -48,6 +52,7 @@ impl ApiDialect {
             // Without this header, the clients of OpenAI and Anthropic repeat the request twice.
             headers.insert("x-should-retry", HeaderValue::from_static("false"));
         }
+
         response
     }
 
@@ -57,7 +62,8 @@ impl ApiDialect {
         match self {
             Self::Openai => format!("data: {body}\n\n"),
             Self::Responses => {
-                // The API defines the fields at the top, and its Python client raises for `error`.
+                // The API defines `code` and `message` at the top level, but its Python client
+                // raises an exception for the field `error`. The event therefore has both forms.
                 let details = body.get("error");
                 let code = details.and_then(|details| details.get("code"));
                 let message = error.to_string();
@@ -72,10 +78,10 @@ impl ApiDialect {
 
     /// Returns `true` if a stream that ends with `tail` lacks the last event of its API.
     ///
-    /// HTTP does not tell. A body of HTTP/1.0 ends with its connection, and Ollama ends its response
-    /// in good order when only its runner dies.
+    /// HTTP does not reveal this: a body of HTTP/1.0 simply ends with its connection, and Ollama
+    /// ends its response in good order when only its runner dies.
     pub(super) fn is_cut_off(self, tail: &str) -> bool {
-        // Servers send comments while they read the prompt.
+        // Servers send comments while they read the prompt, so such a stream has no answer yet.
         if tail.lines().all(|line| line.is_empty() || line.starts_with(':')) {
             return true;
         }

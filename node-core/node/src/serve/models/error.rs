@@ -89,7 +89,7 @@ fn end_of(period: BudgetPeriod) -> &'static str {
 }
 
 impl ModelError {
-    /// Returns `true` if the status invites a client to repeat the request, although in vain.
+    /// Whether a retry is futile, although the HTTP status invites the client to retry.
     pub(super) fn is_lasting(&self) -> bool {
         matches!(
             self,
@@ -143,6 +143,7 @@ impl ModelError {
             Self::Stopping => ("stopping", None),
             Self::Lost(_) => ("server_lost", None),
         };
+
         let kind = if code == INSUFFICIENT_QUOTA {
             INSUFFICIENT_QUOTA
         } else if self.status().is_client_error() {
@@ -150,6 +151,7 @@ impl ModelError {
         } else {
             "server_error"
         };
+
         let message = self.to_string();
         json!({ "error": { "message": message, "type": kind, "param": param, "code": code } })
     }

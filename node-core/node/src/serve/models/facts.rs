@@ -1,4 +1,8 @@
 //! Facts that servers state about their models, beyond the fields of the OpenAI API.
+//!
+//! Some servers add fields of their own to the list at `/v1/models`, while Ollama and LM Studio
+//! have separate APIs. `servers` collects the facts with each probe. They influence the choice of a
+//! server, and appear in the cluster's list of models.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -50,20 +54,27 @@ impl ModelFacts {
     pub(super) fn from_fields(fields: Map<String, Value>) -> Self {
         let mut entry = Value::Object(fields);
         let context_tokens = CONTEXT_POINTERS.iter().find_map(|at| count(entry.pointer(at)?));
-        let status = entry.pointer("/status/value").and_then(Value::as_str);
-        let is_loaded = status.map(|status| matches!(status, "loaded" | "loading"));
-        let has_own_fields = entry.as_object_mut().is_some_and(|fields| {
+        let is_loaded = entry
+            .pointer("/status/value")
+            .and_then(Value::as_str)
+            .map(|status| matches!(status, "loaded" | "loading"));
+
+        let mut own_fields = String::new();
+        if let Some(fields) = entry.as_object_mut() {
             fields.retain(|name, _| !OMITTED_FIELDS.contains(&name.as_str()));
-            !fields.is_empty()
-        });
-        let own_fields = if has_own_fields { entry.to_string() } else { String::new() };
+            if !fields.is_empty() {
+                own_fields = entry.to_string();
+            }
+        }
+
         Self { is_loaded, context_tokens, own_fields, ..Self::default() }
     }
 }
 
 /// Drops the own fields of a server's models if they are too long.
 pub(super) fn limit_own_fields(models: &mut [ServedModel]) {
-    if models.iter().map(|model| model.facts.own_fields.len()).sum::<usize>() > MAX_OWN_FIELDS_LEN {
+    let total_len: usize = models.iter().map(|model| model.facts.own_fields.len()).sum();
+    if total_len > MAX_OWN_FIELDS_LEN {
         for model in models {
             model.facts.own_fields = String::new();
         }
@@ -75,16 +86,23 @@ pub(super) fn limit_own_fields(models: &mut [ServedModel]) {
 /// Returns `None` if the server does not respond. The list is then incomplete: it does not show the
 /// cloud models of Ollama as hosted.
 pub(super) async fn complete(port: u16, models: &mut [ServedModel]) -> Option<()> {
-    // Both list no further fields, so the servers that do are spared the requests.
+    // Neither Ollama nor LM Studio adds fields to its list, so a server that does is not asked.
     if models.iter().all(|model| !model.facts.own_fields.is_empty()) {
         return Some(());
     }
-    if let Some(stored) = fetch(port, "/api/tags").await?.get("models") {
+
+    let ollama_tags = fetch(port, "/api/tags").await?;
+    if let Some(stored) = ollama_tags.get("models") {
         let running = fetch(port, "/api/ps").await.unwrap_or_default();
         add_ollama_facts(models, stored, running.get("models"));
-    } else if let Some(list) = fetch(port, "/api/v0/models").await.unwrap_or_default().get("data") {
+        return Some(());
+    }
+
+    let lm_studio_models = fetch(port, "/api/v0/models").await.unwrap_or_default();
+    if let Some(list) = lm_studio_models.get("data") {
         add_lm_studio_facts(models, list);
     }
+
     Some(())
 }
 
@@ -93,37 +111,51 @@ async fn fetch(port: u16, path: &str) -> Option<Value> {
     let url = format!("http://{}:{port}{path}", Ipv4Addr::LOCALHOST);
     let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
     let response = timeout(LIST_TIMEOUT, request).await.ok()?;
-    let body = response.ok().filter(|(status, _)| status.is_success());
-    Some(body.and_then(|(_, body)| serde_json::from_slice(&body).ok()).unwrap_or_default())
+
+    match response {
+        Ok((status, body)) if status.is_success() => {
+            Some(serde_json::from_slice(&body).unwrap_or_default())
+        }
+        _ => Some(Value::Null),
+    }
 }
 
+/// Adds the facts from Ollama's lists of the models on disk (`stored`) and in memory (`running`).
 fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<&Value>) {
     for ServedModel { id, facts, .. } in models {
         facts.is_ollama = true;
-        let Some(stored) = find_entry(stored, "name", id) else { continue };
-        let text = |field: &str| stored.get(field).and_then(Value::as_str);
-        facts.is_hosted = text("remote_host").is_some_and(|host| !host.is_empty());
+        let Some(entry) = find_entry(stored, "name", id) else { continue };
+
+        // A cloud model runs elsewhere, so the remaining facts do not apply to it.
+        let remote_host = entry.get("remote_host").and_then(Value::as_str);
+        facts.is_hosted = remote_host.is_some_and(|host| !host.is_empty());
         if facts.is_hosted {
             continue;
         }
+
         let loaded = running.and_then(|list| find_entry(list, "name", id));
-        let size = stored.get("size").and_then(Value::as_u64);
-        facts.is_loaded = running.map(|_| loaded.is_some());
-        facts.context_tokens = loaded.and_then(|entry| count(entry.get("context_length")?));
+        facts.is_loaded = if running.is_some() { Some(loaded.is_some()) } else { None };
+        facts.context_tokens = loaded.and_then(|loaded| count(loaded.get("context_length")?));
+
+        let size = entry.get("size").and_then(Value::as_u64);
+        let digest = entry.get("digest").and_then(Value::as_str);
         facts.size_mib = size.and_then(|bytes| u32::try_from(bytes >> 20).ok());
-        facts.digest = text("digest").map(|digest| digest.chars().take(DIGEST_LEN).collect());
+        facts.digest = digest.map(|digest| digest.chars().take(DIGEST_LEN).collect());
     }
 }
 
 fn add_lm_studio_facts(models: &mut [ServedModel], list: &Value) {
     for ServedModel { id, facts, .. } in models {
         let Some(entry) = find_entry(list, "id", id) else { continue };
+
         facts.is_loaded = entry.get("state").map(|state| state != "not-loaded");
-        facts.context_tokens =
-            entry.get("loaded_context_length").and_then(count).or(facts.context_tokens);
+        if let Some(tokens) = entry.get("loaded_context_length").and_then(count) {
+            facts.context_tokens = Some(tokens);
+        }
     }
 }
 
+/// Returns the element of a JSON array whose field `key` has the value `id`.
 fn find_entry<'a>(list: &'a Value, key: &str, id: &str) -> Option<&'a Value> {
     list.as_array()?.iter().find(|entry| entry.get(key).and_then(Value::as_str) == Some(id))
 }

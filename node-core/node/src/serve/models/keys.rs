@@ -1,4 +1,4 @@
-//! Keys of people and programs: their secrets, and the count of their tokens.
+//! API keys for models: their secrets, and the count of their tokens.
 //!
 //! The keys themselves are shared values, which every request reads from the node. A revocation
 //! therefore counts as soon as gossip has brought it here.
@@ -25,12 +25,13 @@ use tokio::{
 
 use crate::base::{Base, requests::AskError, ticks::Ticks};
 
-/// Start of every secret. Clients send any text as their key, and this tells the keys of Covey from
-/// such texts.
+/// Start of every secret. Clients may send any placeholder as their key, and the prefix
+/// distinguishes a key of Covey from a placeholder.
 const SECRET_PREFIX: &str = "sk-covey-";
 /// Shortest time between two writes of the usage, each of which reaches the disks of all members.
 const WRITE_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval at which the node checks for the first key and the last, which open and close its port.
+/// Interval at which the node checks whether keys exist. The first key opens its port for devices,
+/// and revoking the last key closes the port.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
 /// Bytes of a request that count as one token if its server reports no usage, as in English text.
 const BYTES_PER_TOKEN: usize = 4;
@@ -41,6 +42,7 @@ const MAX_ESTIMATED_TOKENS: usize = 32_768;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct KeyMeter {
     pending: Arc<Mutex<BTreeMap<ModelKeyId, KeyUsage>>>,
+    /// Wakes `follow_keys` after a key was used, added or revoked.
     changed: Arc<Notify>,
     /// `true` while this node offers the models to the devices of the local network.
     serves_devices: watch::Sender<bool>,
@@ -62,7 +64,7 @@ impl KeyMeter {
         KeyCharge { meter: self.clone(), key, estimated_input: estimate as u64 }
     }
 
-    /// Returns a receiver of `true` while this node offers the models to devices.
+    /// Subscribes to whether this node offers the models to devices.
     pub(crate) fn serves_devices(&self) -> watch::Receiver<bool> {
         self.serves_devices.subscribe()
     }
@@ -99,27 +101,37 @@ pub(super) async fn follow_keys(base: Base, meter: KeyMeter) {
         if !is_running {
             return;
         }
+
         let usage = mem::take(&mut *meter.pending.lock());
         let has_usage = !usage.is_empty();
         if has_usage {
-            let command = ModelKeyCommand::Count { date: today(), usage: usage.clone() };
-            let result = base.requests.command(base.id, Command::ModelKey(command)).await;
-            // A node with a failed disk refuses the write, and shows that as a problem. After a
-            // timeout the write may have happened, so the tokens are not added twice.
-            if matches!(result, Err(AskError::Refused(_))) {
-                for (key, usage) in usage {
-                    meter.add(key, usage);
-                }
-            }
+            write_usage(&base, &meter, usage).await;
         }
+
         let Ok(serves_devices) = base.requests.read(Node::serves_models_to_devices).await else {
             return;
         };
         meter
             .serves_devices
             .send_if_modified(|previous| mem::replace(previous, serves_devices) != serves_devices);
+
         if has_usage {
             sleep(WRITE_INTERVAL).await;
+        }
+    }
+}
+
+/// Adds `usage` to the counts that the members share, or returns it to the meter for a later
+/// attempt.
+async fn write_usage(base: &Base, meter: &KeyMeter, usage: BTreeMap<ModelKeyId, KeyUsage>) {
+    let command = ModelKeyCommand::Count { date: today(), usage: usage.clone() };
+    let result = base.requests.command(base.id, Command::ModelKey(command)).await;
+
+    // A node with a failed disk refuses the write, and shows that as a problem. Only a refusal is
+    // retried: after a timeout the write may have happened, and the tokens would count twice.
+    if matches!(result, Err(AskError::Refused(_))) {
+        for (key, key_usage) in usage {
+            meter.add(key, key_usage);
         }
     }
 }
@@ -136,9 +148,18 @@ pub(crate) fn hash_of_secret(secret: &str) -> [u8; 32] {
 
 /// Returns the secret in the headers of a request, in the form of OpenAI, Anthropic or Azure.
 pub(crate) fn presented_secret(headers: &HeaderMap) -> Option<&str> {
-    let values = ["authorization", "x-api-key", "api-key"].map(|name| headers.get(name));
-    let mut words = values.into_iter().filter_map(|value| value?.to_str().ok()?.rsplit(' ').next());
-    words.find(|word| word.starts_with(SECRET_PREFIX))
+    for name in ["authorization", "x-api-key", "api-key"] {
+        // The secret is the last word, because a scheme such as `Bearer` may precede it.
+        if let Some(value) = headers.get(name)
+            && let Ok(text) = value.to_str()
+            && let Some(secret) = text.rsplit(' ').next()
+            && secret.starts_with(SECRET_PREFIX)
+        {
+            return Some(secret);
+        }
+    }
+
+    None
 }
 
 /// Returns the present day in UTC.
@@ -147,9 +168,9 @@ pub(crate) fn today() -> UsageDate {
 }
 
 fn date_of(time: Wall) -> UsageDate {
-    let time = i64::try_from(time.0).ok().and_then(DateTime::from_timestamp_millis);
-    let time = time.unwrap_or_default();
-    UsageDate { month: time.year().unsigned_abs() * 12 + time.month0(), day: time.day() }
+    let utc =
+        i64::try_from(time.0).ok().and_then(DateTime::from_timestamp_millis).unwrap_or_default();
+    UsageDate { month: utc.year().unsigned_abs() * 12 + utc.month0(), day: utc.day() }
 }
 
 #[cfg(test)]

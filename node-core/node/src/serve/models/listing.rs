@@ -1,4 +1,7 @@
 //! Descriptions of models, for clients and for people.
+//!
+//! Clients get the list at `/v1/models`, which merges all servers of a model into one entry. People
+//! see each server separately: the standing of a model is its load, speed and priority on a server.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -48,22 +51,39 @@ impl Models {
     /// Returns the state of the model `id` on a server; `None` if the server lacks the model.
     pub(crate) fn standing(&self, agent: &Name, id: &str) -> Option<ModelStanding> {
         let table = self.table.lock();
-        let copies = || table.served_models().filter(|it| it.model.id == id && !it.is_expired());
-        let candidate = copies().filter(|it| it.agent == agent).min_by_key(|it| it.age)?;
-        let host = table.host(&candidate);
+        let copies: Vec<Candidate<'_>> =
+            table.served_models().filter(|it| it.model.id == id && !it.is_expired()).collect();
+
+        // An agent that has moved appears in the reports of both nodes. The newer one wins.
+        let candidate = copies.iter().filter(|it| it.agent == agent).min_by_key(|it| it.age)?;
+        let host = table.host(candidate);
+
+        // The residence also reflects answers since the server was last probed.
         let mut facts = candidate.model.facts.clone();
-        facts.is_loaded = facts.is_loaded.map(|_| host.residence == Residence::Loaded);
-        let uses = table.uses_of(agent).filter(|(user, _)| matches_model_name(id, &user.model));
-        let mut digests = copies().filter_map(|it| it.model.facts.digest.as_ref());
+        if let Some(is_loaded) = &mut facts.is_loaded {
+            *is_loaded = host.residence == Residence::Loaded;
+        }
+
+        let in_flight = table
+            .uses_of(agent)
+            .filter(|(user, _)| matches_model_name(id, &user.model))
+            .map(|(_, usage)| usage.in_flight)
+            .fold(0, u32::saturating_add);
+
+        let mut digests = copies.iter().filter_map(|it| it.model.facts.digest.as_ref());
         let conflict = if host.priority == ServerPriority::Separate && table.is_local(id) {
             Some(NameConflict::Shadowed)
+        } else if let Some(own_digest) = &facts.digest
+            && digests.any(|digest| digest != own_digest)
+        {
+            Some(NameConflict::Differs)
         } else {
-            let differs = facts.digest.as_ref().is_some_and(|own| digests.any(|it| it != own));
-            differs.then_some(NameConflict::Differs)
+            None
         };
+
         Some(ModelStanding {
             priority: host.priority,
-            in_flight: uses.map(|(_, usage)| usage.in_flight).fold(0, u32::saturating_add),
+            in_flight,
             tokens_per_s: host.token_time.and_then(tokens_per_s),
             conflict,
             facts,
@@ -80,14 +100,19 @@ impl Models {
     /// Returns the entries of `/v1/models` by id: the models and aliases with a reachable server.
     pub(crate) fn entries(&self, is_reachable: impl Fn(&Name) -> bool) -> BTreeMap<String, Value> {
         let aliases = self.aliases().into_iter().map(|(alias, _)| alias);
-        let entries = self.list().into_keys().chain(aliases).filter_map(|id| {
+
+        let mut entries = BTreeMap::new();
+        for id in self.list().into_keys().chain(aliases) {
             let table = self.table.lock();
             let mut servers = table.candidates(&id);
             servers.retain(|it| !it.is_expired() && is_reachable(it.agent));
-            let entry = entry(&id, &servers)?;
-            Some((id, entry))
-        });
-        entries.collect()
+
+            if let Some(entry) = entry(&id, &servers) {
+                entries.insert(id, entry);
+            }
+        }
+
+        entries
     }
 
     /// Returns the name of a member.
@@ -99,25 +124,31 @@ impl Models {
 /// Describes a model with the fields of the server with the shortest context, because a request may
 /// reach any of the servers.
 fn entry(id: &str, servers: &[Candidate<'_>]) -> Option<Value> {
-    let facts = servers.iter().map(|it| &it.model.facts);
-    let facts = facts.min_by_key(|facts| {
+    let facts = servers.iter().map(|it| &it.model.facts).min_by_key(|facts| {
+        // Among equal contexts, a server that describes the model further is preferred.
         (facts.context_tokens.unwrap_or(u32::MAX), facts.own_fields.is_empty())
     })?;
-    let mut entry: Map<String, Value> = serde_json::from_str(&facts.own_fields).unwrap_or_default();
+    let created = servers.iter().map(|it| it.model.created).max();
     let owners: Vec<&str> = servers.iter().map(|it| it.agent.as_str()).collect();
-    let fields = [
-        ("id", json!(id)),
-        ("object", json!("model")),
-        ("created", json!(servers.iter().map(|it| it.model.created).max())),
-        ("owned_by", json!(owners.join(", "))),
-    ];
-    let context = facts.context_tokens.map(|tokens| ("context_length", json!(tokens)));
-    entry.extend(fields.into_iter().chain(context).map(|(key, value)| (key.to_owned(), value)));
+
+    let mut entry: Map<String, Value> = serde_json::from_str(&facts.own_fields).unwrap_or_default();
+    entry.insert("id".to_owned(), json!(id));
+    entry.insert("object".to_owned(), json!("model"));
+    entry.insert("created".to_owned(), json!(created));
+    entry.insert("owned_by".to_owned(), json!(owners.join(", ")));
+    if let Some(tokens) = facts.context_tokens {
+        entry.insert("context_length".to_owned(), json!(tokens));
+    }
+
     Some(Value::Object(entry))
 }
 
 /// Converts a time per token into a speed, rounded up so that no measured speed is zero.
 fn tokens_per_s(token_time: Duration) -> Option<u64> {
-    let token_us = u64::try_from(token_time.as_micros()).ok().filter(|us| *us > 0)?;
+    let token_us = u64::try_from(token_time.as_micros()).ok()?;
+    if token_us == 0 {
+        return None;
+    }
+
     Some(1_000_000_u64.div_ceil(token_us))
 }

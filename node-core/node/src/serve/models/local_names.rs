@@ -61,31 +61,41 @@ impl Models {
     /// Returns the names to store.
     pub(super) fn note_servers(&self, is_server: impl Fn(&Name) -> bool) -> LocalNames {
         let mut table = self.table.lock();
+
         let mut names = table.routing.local_names.clone();
-        for (agent, models, _) in table.servers().filter(|(_, _, is_silent)| !is_silent) {
+        for (agent, models, is_silent) in table.servers() {
+            if is_silent {
+                continue;
+            }
+
             let own_models = models.iter().filter(|model| !model.facts.is_hosted);
             names.0.insert(agent.clone(), own_models.map(|model| model.id.clone()).collect());
         }
         names.0.retain(|agent, ids| is_server(agent) && !ids.is_empty());
         table.routing.local_names = names.clone();
+
         table.local.retain(|agent, _| is_server(agent));
         table.routing.speeds.retain(|agent, _| is_server(agent));
         for (report, _) in table.reports.values_mut() {
             report.servers.retain(|server| is_server(&server.agent));
         }
+
         names
     }
 }
 
 impl ModelTable {
-    /// Returns the stored names that a hosted API on this node has too. They stand in the report
-    /// that announces the API, for members that have never seen the server.
+    /// Returns the stored names that a hosted API on this node has too.
+    ///
+    /// These names travel in the report that announces the API, so that even a member that has
+    /// never seen the cluster's own server keeps its prompts away from the API.
     pub(super) fn contested_names(&self) -> BTreeSet<String> {
-        let models = self.local.values().flat_map(|(models, _)| models);
-        let contested = models.filter(|model| {
-            model.facts.is_hosted
-                && self.routing.local_names.ids().any(|id| is_same_model(id, &model.id))
-        });
-        contested.map(|model| model.id.clone()).collect()
+        self.local
+            .values()
+            .flat_map(|(models, _)| models)
+            .filter(|model| model.facts.is_hosted)
+            .filter(|model| self.routing.local_names.ids().any(|id| is_same_model(id, &model.id)))
+            .map(|model| model.id.clone())
+            .collect()
     }
 }

@@ -1,4 +1,7 @@
 //! Model of a request that uploads a file, as `multipart/form-data` (RFC 7578).
+//!
+//! The gateway needs only the field `model`, to choose a server and to replace an alias. The form
+//! is therefore searched in place rather than decoded.
 
 use std::ops::Range;
 
@@ -8,30 +11,40 @@ use memchr::memmem;
 const MAX_FIRST_LINE_LEN: usize = 2 + 70 + 2;
 /// Maximum length of the headers of a part, which contain the name of a file.
 const MAX_HEAD_LEN: usize = 4 << 10;
+/// Empty line between the headers of a part and its value.
+const HEAD_END: &[u8] = b"\r\n\r\n";
 
 /// Returns the position of the value of the field `model`; `None` for a body of another kind.
 pub(super) fn model_range(body: &[u8]) -> Option<Range<usize>> {
     if !body.starts_with(b"--") {
         return None;
     }
-    let mut start = memmem::find(body.get(..MAX_FIRST_LINE_LEN).unwrap_or(body), b"\r\n")?;
-    let delimiter = [b"\r\n".as_slice(), body.get(..start)?].concat();
+
+    // The first line is the boundary, which also ends each part.
+    let boundary_len = memmem::find(body.get(..MAX_FIRST_LINE_LEN).unwrap_or(body), b"\r\n")?;
+    let delimiter = [b"\r\n".as_slice(), body.get(..boundary_len)?].concat();
     let finder = memmem::Finder::new(&delimiter);
+
+    let mut start = boundary_len;
     loop {
         let end = start + finder.find(body.get(start..)?)?;
         let part = body.get(start..end)?;
-        let head_len = memmem::find(part.get(..MAX_HEAD_LEN).unwrap_or(part), b"\r\n\r\n")?;
-        if names_model(&String::from_utf8_lossy(part.get(..head_len)?)) {
-            return Some(start + head_len + 4..end);
+
+        let head_len = memmem::find(part.get(..MAX_HEAD_LEN).unwrap_or(part), HEAD_END)?;
+        let head = String::from_utf8_lossy(part.get(..head_len)?);
+        if names_model(&head) {
+            let value_start = start + head_len + HEAD_END.len();
+            return Some(value_start..end);
         }
+
         start = end + delimiter.len();
     }
 }
 
 /// Returns `true` for the headers of the field `model`. Clients of .NET omit the quotes.
 fn names_model(head: &str) -> bool {
-    let fields = head.lines().filter_map(|line| line.split_once(':'));
-    fields
+    head.lines()
+        .filter_map(|line| line.split_once(':'))
         .filter(|(name, _)| name.eq_ignore_ascii_case("content-disposition"))
         .flat_map(|(_, value)| value.split(';'))
         .any(|parameter| matches!(parameter.trim(), "name=\"model\"" | "name=model"))

@@ -4,7 +4,7 @@ use covey_types::Name;
 
 use super::{Models, candidates::Candidate};
 
-/// Model of a server that is no hosted API.
+/// Model of a server that runs in the cluster, as opposed to a hosted API.
 #[derive(Debug)]
 pub(crate) struct OwnModel {
     pub(crate) agent: Name,
@@ -28,7 +28,10 @@ impl Models {
 
 impl OwnModel {
     fn from_candidate(candidate: Candidate<'_>) -> Option<Self> {
-        let is_own = !candidate.model.facts.is_hosted && !candidate.is_expired();
-        is_own.then(|| Self { agent: candidate.agent.clone(), id: candidate.model.id.clone() })
+        if candidate.model.facts.is_hosted || candidate.is_expired() {
+            return None;
+        }
+
+        Some(Self { agent: candidate.agent.clone(), id: candidate.model.id.clone() })
     }
 }

@@ -3,38 +3,67 @@
 use super::{ModelUsage, ModelUser};
 use crate::observe::metrics::prometheus::{PrometheusText, float};
 
-/// Metric of models: name, description, type and source.
-type ModelMetric = (&'static str, &'static str, &'static str, fn(&ModelUsage) -> f64);
+/// Metric with one value for each combination of server, model and program.
+struct ModelMetric {
+    name: &'static str,
+    description: &'static str,
+    /// Metric type of Prometheus.
+    kind: &'static str,
+    value_of: fn(&ModelUsage) -> f64,
+}
+
+/// All metrics of models, in the order of the output.
+const METRICS: [ModelMetric; 5] = [
+    ModelMetric {
+        name: "covey_model_requests",
+        description: "Requests in flight.",
+        kind: "gauge",
+        value_of: |usage| usage.in_flight.into(),
+    },
+    ModelMetric {
+        name: "covey_model_requests_total",
+        description: "Answered requests.",
+        kind: "counter",
+        value_of: |usage| float(usage.requests),
+    },
+    ModelMetric {
+        name: "covey_model_input_tokens_total",
+        description: "Tokens of the requests.",
+        kind: "counter",
+        value_of: |usage| float(usage.input_tokens),
+    },
+    ModelMetric {
+        name: "covey_model_output_tokens_total",
+        description: "Tokens of the answers.",
+        kind: "counter",
+        value_of: |usage| float(usage.output_tokens),
+    },
+    ModelMetric {
+        name: "covey_model_output_seconds_total",
+        description: "Time in which models answered.",
+        kind: "counter",
+        value_of: |usage| float(usage.output_ms) / 1_000.0,
+    },
+];
 
 /// Formats the requests of this node's programs to models.
 pub(crate) fn prometheus_text(uses: &[(ModelUser, ModelUsage)]) -> String {
-    let metrics: [ModelMetric; 5] = [
-        ("covey_model_requests", "Requests in flight.", "gauge", |usage| usage.in_flight.into()),
-        ("covey_model_requests_total", "Answered requests.", "counter", |usage| {
-            float(usage.requests)
-        }),
-        ("covey_model_input_tokens_total", "Tokens of the requests.", "counter", |usage| {
-            float(usage.input_tokens)
-        }),
-        ("covey_model_output_tokens_total", "Tokens of the answers.", "counter", |usage| {
-            float(usage.output_tokens)
-        }),
-        (
-            "covey_model_output_seconds_total",
-            "Time in which models answered.",
-            "counter",
-            |usage| float(usage.output_ms) / 1_000.0,
-        ),
-    ];
+    if uses.is_empty() {
+        return String::new();
+    }
+
     let mut text = PrometheusText::default();
-    for (name, doc, kind, value_of) in metrics.into_iter().filter(|_| !uses.is_empty()) {
-        text.head(name, doc, kind);
+    for ModelMetric { name, description, kind, value_of } in METRICS {
+        text.head(name, description, kind);
         for (ModelUser { agent, model, program }, usage) in uses {
-            let model = model.as_str();
-            let program = program.as_str();
-            let labels = [("agent", agent.as_str()), ("model", model), ("program", program)];
+            let labels = [
+                ("agent", agent.as_str()),
+                ("model", model.as_str()),
+                ("program", program.as_str()),
+            ];
             text.line(name, &labels, value_of(usage));
         }
     }
+
     text.0
 }

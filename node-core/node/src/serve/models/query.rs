@@ -1,4 +1,7 @@
 //! Parts of a request that determine its server.
+//!
+//! Besides the model, the conversation matters: the server that answered before has the earlier
+//! messages in its cache. A conversation is recognized by a hash of its opening messages.
 
 use std::hash::{DefaultHasher, Hasher as _};
 
@@ -39,6 +42,14 @@ struct MessageRole {
     role: String,
 }
 
+/// Conversation to which a request belongs.
+#[derive(Clone, Copy, Debug)]
+struct Conversation {
+    hash: u64,
+    /// Whether further messages follow the hashed messages.
+    is_follow_up: bool,
+}
+
 impl ModelQuery {
     /// Parses the body of a request; `None` unless it is a JSON object or a form with a `model`.
     pub(crate) fn read(body: &[u8]) -> Option<Self> {
@@ -49,11 +60,17 @@ impl ModelQuery {
             }
             None => serde_json::from_slice(body).ok()?,
         };
+
         let conversation =
-            messages.or(input).and_then(|messages| conversation_hash(&model, messages));
-        let is_follow_up = conversation.is_some_and(|(_, is_follow_up)| is_follow_up);
-        let conversation = conversation.map(|(hash, _)| hash);
-        Some(Self { model, conversation, is_follow_up, spread: None, needs_ollama: false })
+            messages.or(input).and_then(|messages| read_conversation(&model, messages));
+
+        Some(Self {
+            model,
+            conversation: conversation.map(|conversation| conversation.hash),
+            is_follow_up: conversation.is_some_and(|conversation| conversation.is_follow_up),
+            spread: None,
+            needs_ollama: false,
+        })
     }
 
     /// Returns `true` if the server of a model speaks the API of the request.
@@ -62,21 +79,25 @@ impl ModelQuery {
     }
 }
 
-/// Returns the hash of a conversation, and `true` if further messages follow those of the hash.
-fn conversation_hash(model: &str, messages: &RawValue) -> Option<(u64, bool)> {
-    // The array is read piece by piece: a list of all elements can take eight times the body.
+/// Hashes the messages up to the user's first one; `None` if there is no message of the user.
+fn read_conversation(model: &str, messages: &RawValue) -> Option<Conversation> {
+    // The array is read piece by piece, because a list of all elements can take eight times as much
+    // memory as the body.
     let mut rest = messages.get().strip_prefix('[')?;
     let mut hasher = DefaultHasher::new();
     hasher.write(model.as_bytes());
+
     loop {
         let mut values = Deserializer::from_str(rest).into_iter::<&RawValue>();
         let message = values.next()?.ok()?;
         let following = rest.get(values.byte_offset()..)?.trim_start().strip_prefix(',');
         hasher.write(message.get().as_bytes());
+
         let MessageRole { role } = serde_json::from_str(message.get()).ok()?;
         if role == "user" {
-            return Some((hasher.finish(), following.is_some()));
+            return Some(Conversation { hash: hasher.finish(), is_follow_up: following.is_some() });
         }
+
         rest = following?;
     }
 }

@@ -1,4 +1,7 @@
 //! Task that keeps the table of models up to date.
+//!
+//! The task probes the model servers on this node, and polls the other members for their reports.
+//! Requests to models are then routed from the table, without waiting for another node.
 
 use std::{collections::BTreeMap, future::ready, path::PathBuf, time::Duration};
 
@@ -42,27 +45,32 @@ impl PeerQuery for ModelsQuery {
 pub(crate) fn start(base: &Base, rpc: NodeRpc, settings: NodeSettings, path: PathBuf) -> Models {
     let models = Models::default();
     models.table.lock().routing.local_names = LocalNames::read(&path);
+
     let query_models = models.clone();
     rpc.register(move |_, ModelsQuery| ready(Some(query_models.report())));
+
     let task_models = models.clone();
     base.supervise("models", move |base| {
         follow(base, task_models.clone(), rpc.clone(), settings.clone(), path.clone())
     });
     base.supervise_with("keys for models", models.keys.clone(), follow_keys);
+
     models
 }
 
-/// Asks the servers on this node for their models, and exchanges reports while the cluster has a model
-/// server, until the node stops.
+/// Asks the servers on this node for their models until the node stops. Also polls the members for
+/// their reports, as long as the cluster has a model server.
 async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings, path: PathBuf) {
     let Base { host, requests, inputs, .. } = base;
     let mut servers = LocalServers::default();
     let mut round = 0_usize;
     let mut has_servers = false;
     let mut last_names = models.table.lock().routing.local_names.clone();
+
     let mut ticks = Ticks::new(REPORT_INTERVAL, &inputs);
     while ticks.next().await {
         models.table.lock().routing.settings = settings.values();
+
         if round.is_multiple_of(REPORTS_PER_PROBE) {
             let Ok(budgets) = requests.read(budgets_of_servers).await else { return };
             has_servers = !budgets.is_empty();
@@ -72,16 +80,22 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings
                 table.routing.own_node = Some(own_node);
                 table.routing.computers = computers;
             }
-            let limits =
-                budgets.iter().filter_map(|(agent, tokens)| Some((agent.clone(), (*tokens)?)));
-            models.set_budgets(limits.collect());
+
+            let limits = budgets
+                .iter()
+                .filter_map(|(agent, budget)| budget.map(|tokens| (agent.clone(), tokens)))
+                .collect();
+            models.set_budgets(limits);
             models.set_local(servers.probe(&host).await);
+
+            // A write that failed is repeated, even if the names are unchanged.
             let names = models.note_servers(|agent| budgets.contains_key(agent));
             if names != last_names || models.save_error().is_some() {
                 models.save_names(&names, path.clone()).await;
                 last_names = names;
             }
         }
+
         if has_servers {
             poll_members(&models, &rpc, round).await;
         }
@@ -102,18 +116,25 @@ fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
 
 /// Returns the id of this node, and all members with their video memory.
 fn read_computers(node: &Node) -> (NodeId, BTreeMap<NodeId, Computer>) {
-    let members = node.nodes().into_iter().map(|member| {
+    let mut computers = BTreeMap::new();
+    for member in node.nodes() {
         let mut computer = Computer { name: member.name, ..Computer::default() };
-        for (total, used) in member.gpus.iter().filter_map(|gpu| gpu.memory_mib.zip(gpu.used_mib)) {
-            computer.video_mib += u64::from(total);
-            computer.video_used_mib += u64::from(used);
+        for gpu in &member.gpus {
+            if let Some(total_mib) = gpu.memory_mib
+                && let Some(used_mib) = gpu.used_mib
+            {
+                computer.video_mib += u64::from(total_mib);
+                computer.video_used_mib += u64::from(used_mib);
+            }
         }
-        (member.id, computer)
-    });
-    (node.id(), members.collect())
+        computers.insert(member.id, computer);
+    }
+
+    (node.id(), computers)
 }
 
-/// Requests the reports of some members.
+/// Requests the reports of up to `MAX_POLLED_MEMBERS` members. Each round continues where the
+/// previous round ended.
 async fn poll_members(models: &Models, rpc: &NodeRpc, round: usize) {
     let peers = rpc.peers();
     let offset =
@@ -125,6 +146,7 @@ async fn poll_members(models: &Models, rpc: &NodeRpc, round: usize) {
         .skip(offset)
         .take(MAX_POLLED_MEMBERS.min(peers.len()))
         .collect();
+
     for (peer, report) in rpc.query_all(&polled_peers, &ModelsQuery).await {
         if let Some(report) = report {
             models.set_report(peer, report);

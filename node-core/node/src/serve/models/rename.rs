@@ -14,20 +14,24 @@ struct ModelField<'a> {
     model: &'a RawValue,
 }
 
-/// Returns a JSON or multipart body with the model `id` in the place of an alias; `None` if the body
-/// has no field `model`.
+/// Returns a JSON or multipart body with the model `id` in the place of an alias; `None` if the
+/// body has no field `model`.
 pub(crate) fn replace_model(body: &[u8], id: &str) -> Option<Bytes> {
     let (range, text) = match json_range(body) {
         Some(range) => (range, Value::from(id).to_string()),
         None => (multipart::model_range(body)?, id.to_owned()),
     };
-    Some([body.get(..range.start)?, text.as_bytes(), body.get(range.end..)?].concat().into())
+
+    let before = body.get(..range.start)?;
+    let after = body.get(range.end..)?;
+    Some([before, text.as_bytes(), after].concat().into())
 }
 
-/// Returns the place of the value of `model` in a JSON object.
+/// Returns the byte range of the value of `model` in a JSON object.
 fn json_range(body: &[u8]) -> Option<Range<usize>> {
     let ModelField { model } = serde_json::from_slice(body).ok()?;
-    // The raw value is a slice of the body.
+
+    // The raw value borrows from the body, so the difference of the addresses is its offset.
     let start = model.get().as_ptr().addr().checked_sub(body.as_ptr().addr())?;
     Some(start..start + model.get().len())
 }

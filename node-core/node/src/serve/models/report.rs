@@ -1,4 +1,7 @@
 //! Reports about models, which the members exchange.
+//!
+//! Each node reports its own servers and its own requests. The load of a server is therefore the
+//! sum over the reports of all members.
 
 use std::collections::BTreeSet;
 
@@ -8,15 +11,17 @@ use ts_rs::TS;
 
 use super::{DailyTokens, ModelFacts};
 
-/// Models of a node's shared servers, and the requests that programs on the node sent to all servers.
+/// Models of a node's shared servers, and the requests that programs on the node sent to all
+/// servers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelReport {
     pub servers: Vec<ModelServer>,
     pub uses: Vec<(ModelUser, ModelUsage)>,
+    /// Tokens that count against the daily budgets, including those of other members.
     pub today: DailyTokens,
     #[serde(default)]
     pub speeds: Vec<ModelSpeed>,
-    /// Models of the node's hosted APIs that a server of the cluster itself has too.
+    /// Models that both a hosted API on the node and one of the cluster's own servers have.
     #[serde(default)]
     pub local_names: BTreeSet<String>,
 }
@@ -24,7 +29,7 @@ pub struct ModelReport {
 /// Recent speed of a model on a server, as a node has measured it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelSpeed {
-    /// Agent of the server, or the replica.
+    /// Agent or replica that runs the server.
     pub agent: Name,
     pub model: String,
     /// Time per token of output, in microseconds.
@@ -34,7 +39,7 @@ pub struct ModelSpeed {
 /// Models of a shared server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelServer {
-    /// Agent, or the replica.
+    /// Agent or replica that runs the server.
     pub agent: Name,
     pub models: Vec<ServedModel>,
 }
@@ -60,7 +65,7 @@ impl ServedModel {
 /// Program that uses a model of a server.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 pub struct ModelUser {
-    /// Agent of the server, or the replica.
+    /// Agent or replica that runs the server.
     pub agent: Name,
     pub model: String,
     /// Product name in the header `User-Agent`; empty if the program is not known.

@@ -1,4 +1,8 @@
-//! Model servers on this machine: those of agents, and those that a person may share.
+//! Probes of the model servers on this machine.
+//!
+//! A probe asks a port on loopback for `/v1/models`. Local servers belong to agents, and `refresh`
+//! probes them regularly. Foreign servers, such as an Ollama that a person has installed, are
+//! probed so that the person can be offered to share them with the cluster.
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
@@ -43,6 +47,7 @@ pub(super) struct LocalServers(BTreeMap<u16, PortResponse>);
 #[derive(Debug, Default)]
 pub(super) struct ForeignServers(BTreeMap<u16, ForeignProbe>);
 
+/// Result of probing a program that is not an agent.
 #[derive(Clone, Debug)]
 struct ForeignProbe {
     /// Inode of the listening socket, if known.
@@ -52,6 +57,7 @@ struct ForeignProbe {
     probed_at: Instant,
 }
 
+/// Response of a program to the request for its models.
 #[derive(Clone, Debug)]
 struct PortResponse {
     /// `None` for a program that is not a model server.
@@ -95,24 +101,39 @@ const MAX_ID_LEN: usize = 256;
 impl LocalServers {
     /// Returns the servers of the agents on this node.
     pub(super) async fn probe(&mut self, host: &Host) -> Vec<ModelServer> {
-        let agent_ports = ports_of_agents(host).into_iter();
-        let agent_ports: BTreeMap<u16, Name> =
-            agent_ports.filter_map(|(port, agent)| Some((port, agent?))).collect();
-        let probes = agent_ports.keys().map(|port| {
-            // A server that is starting may respond with anything, so it is probed again after
-            // `REFRESH_INTERVAL`, unlike a foreign program.
-            let is_usable = |last: &&PortResponse| {
-                last.models.is_some() || last.received_at.elapsed() < REFRESH_INTERVAL
-            };
-            let last = self.0.get(port).filter(is_usable);
-            probe_port(*port, last.cloned())
-        });
-        let responses = agent_ports.keys().copied().zip(join_all(probes).await);
-        self.0 = responses.filter_map(|(port, response)| Some((port, response?))).collect();
-        let server = |(port, agent): (u16, Name)| {
-            Some(ModelServer { agent, models: self.0.get(&port)?.models.clone()? })
-        };
-        agent_ports.into_iter().filter_map(server).chain(url_servers(host)).collect()
+        let agent_ports: BTreeMap<u16, Name> = ports_of_agents(host)
+            .into_iter()
+            .filter_map(|(port, agent)| Some((port, agent?)))
+            .collect();
+        let probes = agent_ports.keys().map(|port| probe_port(*port, self.last_response(*port)));
+        let responses = join_all(probes).await;
+
+        self.0.clear();
+        let mut servers = Vec::new();
+        for ((port, agent), response) in agent_ports.into_iter().zip(responses) {
+            let Some(response) = response else { continue };
+
+            if let Some(models) = &response.models {
+                servers.push(ModelServer { agent, models: models.clone() });
+            }
+            self.0.insert(port, response);
+        }
+
+        servers.extend(url_servers(host));
+        servers
+    }
+
+    /// Returns the last response at a port, if the next probe may build on it.
+    fn last_response(&self, port: u16) -> Option<PortResponse> {
+        let last = self.0.get(&port)?;
+
+        // A server that is starting may respond with anything, so it is probed again after
+        // `REFRESH_INTERVAL`, unlike a foreign program.
+        if last.models.is_none() && last.received_at.elapsed() >= REFRESH_INTERVAL {
+            return None;
+        }
+
+        Some(last.clone())
     }
 }
 
@@ -122,26 +143,37 @@ impl ForeignServers {
     pub(super) async fn probe(&mut self, ports: &[(&'static str, u16)]) -> Vec<FoundServer> {
         let numbers: Vec<u16> = ports.iter().map(|(_, port)| *port).collect();
         let listeners = spawn_blocking(move || tcp_listeners(&numbers)).await.ok().flatten();
-        let is_listening =
-            |port: u16| listeners.as_ref().is_none_or(|sockets| sockets.contains_key(&port));
-        let open_ports = ports.iter().map(|(_, port)| *port).filter(|port| is_listening(*port));
-        let probes = open_ports.map(|port| {
+
+        let mut probes = Vec::new();
+        for &(_, port) in ports {
+            // If the system does not list its sockets, every port is probed.
             let socket = listeners.as_ref().and_then(|sockets| sockets.get(&port).copied());
+            if listeners.is_some() && socket.is_none() {
+                continue;
+            }
+
+            // A new socket may belong to another program, so the last probe does not apply to it.
             let last = self.0.get(&port).filter(|last| last.socket == socket).cloned();
-            async move { (port, ForeignProbe::probe_port(port, socket, last).await) }
-        });
-        let responses = join_all(probes).await;
-        self.0 = responses.into_iter().collect();
-        let servers = ports.iter().filter_map(|(software, port)| {
-            let probe = self.0.get(port)?;
-            let models = probe.response.as_ref()?.models.clone()?;
-            Some(FoundServer { software, port: *port, models, needs_key: probe.needs_key })
-        });
-        servers.collect()
+            probes.push(async move { (port, ForeignProbe::probe_port(port, socket, last).await) });
+        }
+        self.0 = join_all(probes).await.into_iter().collect();
+
+        let mut servers = Vec::new();
+        for &(software, port) in ports {
+            if let Some(probe) = self.0.get(&port)
+                && let Some(response) = &probe.response
+                && let Some(models) = response.models.clone()
+            {
+                servers.push(FoundServer { software, port, models, needs_key: probe.needs_key });
+            }
+        }
+
+        servers
     }
 }
 
 impl ForeignProbe {
+    /// Probes the program at a port, unless the `last` probe is still valid.
     async fn probe_port(port: u16, socket: Option<u64>, last: Option<Self>) -> Self {
         match last {
             Some(last) if last.is_valid() => last,
@@ -158,11 +190,13 @@ impl ForeignProbe {
     /// socket still belongs to a program that serves no models.
     fn is_valid(&self) -> bool {
         let serves_none = self.response.as_ref().is_some_and(|response| response.models.is_none());
-        self.probed_at.elapsed() < REFRESH_INTERVAL || self.socket.is_some() && serves_none
+        let is_recent = self.probed_at.elapsed() < REFRESH_INTERVAL;
+        is_recent || (self.socket.is_some() && serves_none)
     }
 }
 
-/// Returns `true` for a server of llama.cpp with a key, which hides its properties and not its models.
+/// Whether the server is a llama.cpp with a key. Such a server lists its models to anyone, but
+/// refuses to show its properties.
 async fn demands_key(port: u16) -> bool {
     let url = format!("http://{}:{port}/props", Ipv4Addr::LOCALHOST);
     let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
@@ -176,44 +210,52 @@ fn is_list_of_engine(list: &[u8]) -> bool {
     matches!(list.pointer("/data/0/owned_by").and_then(Value::as_str), Some("llamacpp" | "vllm"))
 }
 
-/// Returns the ports where model servers usually listen, with their programs, except those that lead
-/// to one of the cluster's `agents`. A probe would count as a visitor of that agent.
+/// Returns the ports where model servers usually listen, with their programs, except those that
+/// lead to one of the cluster's `agents`. A probe would count as a visitor of that agent.
 pub(super) fn common_ports(host: &Host, agents: &[AgentView]) -> Vec<(&'static str, u16)> {
-    let ports = || agents.iter().flat_map(|agent| &agent.ports);
-    let forwarded =
-        ports().filter(|port| port.protocol == PortProtocol::Tcp).filter_map(|port| port.number);
-    let published = ports().filter_map(|port| port.published);
+    let mut taken: Vec<u16> = ports_of_agents(host).into_keys().collect();
+    for port in agents.iter().flat_map(|agent| &agent.ports) {
+        // A TCP port is forwarded to its agent under its own number.
+        if port.protocol == PortProtocol::Tcp {
+            taken.extend(port.number);
+        }
+        taken.extend(port.published);
+    }
 
-    let taken: Vec<u16> =
-        ports_of_agents(host).into_keys().chain(forwarded).chain(published).collect();
     COMMON_PORTS.into_iter().filter(|(_, port)| !taken.contains(port)).collect()
 }
 
 /// Returns the ports of the agents on this node, with the agent if it serves models there.
 fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
-    let agent_ports = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
-        let ports = host.ports(&name, epoch).unwrap_or_default();
-        ports.into_iter().map(move |(number, protocol)| {
-            (number, (protocol == PortProtocol::Openai).then(|| name.clone()))
-        })
-    };
-    host.active_agents().into_iter().flat_map(agent_ports).collect()
+    let mut ports = BTreeMap::new();
+    for AgentIdentity { name, epoch, .. } in host.active_agents() {
+        for (number, protocol) in host.ports(&name, epoch).unwrap_or_default() {
+            let server = if protocol == PortProtocol::Openai { Some(name.clone()) } else { None };
+            ports.insert(number, server);
+        }
+    }
+
+    ports
 }
 
 /// Returns the servers of the agents on this node that stand for an API at a URL. The host fetches
 /// their lists of models.
 fn url_servers(host: &Host) -> Vec<ModelServer> {
-    let server = |AgentIdentity { name, epoch, .. }: AgentIdentity| {
-        let list = host.models_of_api(&name, epoch)?;
-        let mut models = parse_models(&list)?;
-        // A server of this computer that demands a key is shared by its URL.
+    let mut servers = Vec::new();
+    for AgentIdentity { name, epoch, .. } in host.active_agents() {
+        let Some(list) = host.models_of_api(&name, epoch) else { continue };
+        let Some(mut models) = parse_models(&list) else { continue };
+
+        // Not every URL is a hosted API: a server on this computer that demands a key is shared by
+        // its URL too.
         let is_own = host.is_api_on_loopback(&name, epoch) && is_list_of_engine(&list);
         for model in &mut models {
             model.facts.is_hosted = !is_own;
         }
-        Some(ModelServer { agent: name, models })
-    };
-    host.active_agents().into_iter().filter_map(server).collect()
+        servers.push(ModelServer { agent: name, models });
+    }
+
+    servers
 }
 
 /// Returns the response of the program at a port; `None` while nothing listens there.
@@ -221,21 +263,17 @@ fn url_servers(host: &Host) -> Vec<ModelServer> {
 /// A program that serves no models gets a single request. Later probes only connect, to check that
 /// it still listens.
 async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortResponse> {
-    let is_valid = |last: &PortResponse| {
-        last.models.is_none() || last.received_at.elapsed() < REFRESH_INTERVAL
-    };
-    if last.as_ref().is_some_and(is_valid) {
+    if let Some(response) = &last
+        && (response.models.is_none() || response.received_at.elapsed() < REFRESH_INTERVAL)
+    {
         let connecting = TcpStream::connect((Ipv4Addr::LOCALHOST, port));
         let is_open = matches!(timeout(PROBE_TIMEOUT, connecting).await, Ok(Ok(_)));
-        return last.filter(|_| is_open);
+        return if is_open { last } else { None };
     }
+
     let url = format!("http://{}:{port}/v1/models", Ipv4Addr::LOCALHOST);
-    let mut models = match timeout(
-        PROBE_TIMEOUT,
-        http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN),
-    )
-    .await
-    {
+    let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
+    let mut models = match timeout(PROBE_TIMEOUT, request).await {
         Ok(Ok((status, body))) if status.is_success() => parse_models(&body),
         // The server loads a model, or is busy.
         Ok(Ok((status, _))) if status.is_server_error() => return last,
@@ -243,27 +281,43 @@ async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortRespons
         Ok(Err(HttpClientError::Connect(_))) => return None,
         Ok(Ok(_) | Err(_)) => None,
     };
+
+    // Without its facts, a cloud model of Ollama would pass for a model of this computer.
     if let Some(models) = &mut models
         && facts::complete(port, models).await.is_none()
     {
         return last;
     }
+
     Some(PortResponse { models, received_at: Instant::now() })
 }
 
 /// Returns the models in a response; `None` if the response is not a list of models.
 fn parse_models(body: &[u8]) -> Option<Vec<ServedModel>> {
     let list: ModelList = serde_json::from_slice(body).ok()?;
-    let is_list = list.object.map_or(list.data.is_some(), |object| object == "list");
-    let models = list.data.unwrap_or_default().into_iter();
-    let models = models.filter(|model| model.id.len() <= MAX_ID_LEN).take(MAX_MODELS);
-    let to_model = |ListedModel { id, created, fields }| {
-        let created = created.as_u64().unwrap_or_default();
-        ServedModel { id, created, facts: ModelFacts::from_fields(fields) }
+    let is_list = match &list.object {
+        Some(object) => object == "list",
+        None => list.data.is_some(),
     };
-    let mut models: Vec<ServedModel> = models.map(to_model).collect();
+    if !is_list {
+        return None;
+    }
+
+    let mut models: Vec<ServedModel> = list
+        .data
+        .unwrap_or_default()
+        .into_iter()
+        .filter(|model| model.id.len() <= MAX_ID_LEN)
+        .take(MAX_MODELS)
+        .map(|model| ServedModel {
+            id: model.id,
+            created: model.created.as_u64().unwrap_or_default(),
+            facts: ModelFacts::from_fields(model.fields),
+        })
+        .collect();
     facts::limit_own_fields(&mut models);
-    is_list.then_some(models)
+
+    Some(models)
 }
 
 #[cfg(test)]

@@ -12,8 +12,8 @@ use tokio::time::Instant;
 const WINDOW_LEN: usize = 5;
 /// Number of requests that measure a server, because the first may include loading the model.
 const FIRST_TRIALS: u32 = 2;
-/// Number of requests to other servers after which a server is measured again. A slow server so
-/// gets 2 % of the requests.
+/// Number of requests to other servers after which a server is measured again. A slow server
+/// therefore gets 2 % of the requests.
 const RETRIAL_REQUESTS: u32 = 50;
 /// Pause after which earlier requests no longer count as demand. Ollama unloads a model by then.
 const DEMAND_TIMEOUT: Duration = Duration::from_mins(5);
@@ -65,8 +65,10 @@ impl SpeedRecord {
     pub(super) fn record_answer(&mut self, output_tokens: u64, duration: Duration) {
         self.used_at = Some(Instant::now());
         self.answered_at = self.used_at;
+
         // A single token, such as the event of an error, shows no speed.
         let Ok(tokens @ 2..) = u32::try_from(output_tokens) else { return };
+
         self.token_times.push_back(duration / tokens);
         if self.token_times.len() > WINDOW_LEN {
             self.token_times.pop_front();
@@ -80,16 +82,19 @@ impl SpeedRecord {
 
     /// Returns the recent time per token, once the first trials are over.
     pub(super) fn settled_token_time(&self) -> Option<Duration> {
-        self.token_time().filter(|_| self.token_times.len() > 1)
+        if self.token_times.len() > 1 { self.token_time() } else { None }
     }
 
-    /// Returns the reason to measure the server. A measurement by another member, `is_known`, saves
-    /// the first trials.
+    /// Returns the reason to measure the server, if any. The first trials are skipped if the speed
+    /// `is_known` from the report of another member.
     pub(super) fn trial(&self, is_known: bool) -> Option<Trial> {
         if self.requests < FIRST_TRIALS && !is_known {
-            return Some(Trial::First);
+            Some(Trial::First)
+        } else if self.skipped >= RETRIAL_REQUESTS {
+            Some(Trial::Repeated)
+        } else {
+            None
         }
-        (self.skipped >= RETRIAL_REQUESTS).then_some(Trial::Repeated)
     }
 
     /// Returns the number of recent requests.

@@ -1,17 +1,19 @@
 //! Groups of requests that prefer distinct computers.
+//!
+//! The requests of a group share one `Spread`. For each of them, `choice` prefers the computer that
+//! has received the fewest requests of the group so far.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
 
-/// Number of the requests of a group that each computer got; clones share the numbers.
-///
-/// The key `None` stands for this node.
+/// Group of requests; clones belong to the same group.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Spread {
+    /// Number of requests that each computer got. The key `None` stands for this node.
     counts: Arc<Mutex<BTreeMap<Option<NodeId>, u32>>>,
-    /// Only server that may get the requests; `None`: any.
+    /// Only server that may get the requests; `None` if any server may.
     server: Option<Name>,
 }
 

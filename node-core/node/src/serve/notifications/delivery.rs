@@ -1,4 +1,7 @@
 //! Delivery of notifications to one destination.
+//!
+//! A destination is a webhook, a topic of ntfy, or an email address. Its URL, or the password of
+//! the mail server, may be stored as a secret, which is opened for each attempt.
 
 use std::time::Duration;
 
@@ -47,31 +50,49 @@ pub(crate) async fn deliver(
     mail_server: &MailServer,
     message: &OutgoingMessage,
 ) -> Result<(), DeliveryError> {
-    let key = ("Idempotency-Key", message.id.as_str());
-    let attempt = async {
-        let url = open(requests, target.secret()).await?;
-        let target = url.map_or_else(|| target.clone(), |url| target.with_url(url.reveal()));
-        match &target {
-            AlertTarget::Webhook(url) => {
-                let headers = [key, ("Content-Type", "application/json")];
-                post(url, &headers, message.to_json().to_string()).await
-            }
-            AlertTarget::Ntfy(url) => {
-                let (priority, tag) = message.level.ntfy_priority_and_tag();
-                let title = message.title_header();
-                let mut headers =
-                    vec![key, ("Title", title.as_str()), ("Priority", priority), ("Tags", tag)];
-                headers.extend(message.link.as_deref().map(|link| ("Click", link)));
-                post(url, &headers, message.body().to_owned()).await
-            }
-            AlertTarget::Mail(address) => {
-                let password = open(requests, mail_server.secret()).await?;
-                let server = password.map(|password| mail_server.with_password(password.reveal()));
-                Ok(mail::send(server.as_ref().unwrap_or(mail_server), address, message).await?)
-            }
-        }
-    };
+    let attempt = send(requests, target, mail_server, message);
     timeout(TIMEOUT, attempt).await.unwrap_or(Err(DeliveryError::TimedOut))
+}
+
+/// Fills in the secrets of a destination, and sends the message in the destination's format.
+async fn send(
+    requests: &RequestQueue,
+    target: &AlertTarget,
+    mail_server: &MailServer,
+    message: &OutgoingMessage,
+) -> Result<(), DeliveryError> {
+    let target = match open(requests, target.secret()).await? {
+        Some(url) => target.with_url(url.reveal()),
+        None => target.clone(),
+    };
+    // All attempts carry the same key, so that the receiver can recognize a repeated message.
+    let key = ("Idempotency-Key", message.id.as_str());
+
+    match &target {
+        AlertTarget::Webhook(url) => {
+            let headers = [key, ("Content-Type", "application/json")];
+            post(url, &headers, message.to_json().to_string()).await
+        }
+        AlertTarget::Ntfy(url) => {
+            let (priority, tag) = message.level.ntfy_priority_and_tag();
+            let title = message.title_header();
+            let mut headers =
+                vec![key, ("Title", title.as_str()), ("Priority", priority), ("Tags", tag)];
+            if let Some(link) = &message.link {
+                headers.push(("Click", link.as_str()));
+            }
+
+            post(url, &headers, message.body().to_owned()).await
+        }
+        AlertTarget::Mail(address) => {
+            let password = open(requests, mail_server.secret()).await?;
+            let with_password =
+                password.map(|password| mail_server.with_password(password.reveal()));
+            let server = with_password.as_ref().unwrap_or(mail_server);
+
+            Ok(mail::send(server, address, message).await?)
+        }
+    }
 }
 
 /// Returns the value of `secret`; `None` for a setting that refers to no secret.
@@ -80,15 +101,18 @@ async fn open(
     secret: Option<SecretName>,
 ) -> Result<Option<SecretValue>, DeliveryError> {
     let Some(name) = secret else { return Ok(None) };
+
     let result = requests.read(move |node| node.open_secrets(&[name])).await;
-    let mut values = result.ok().and_then(Result::ok).ok_or(DeliveryError::Secret)?;
+    let Ok(Ok(mut values)) = result else { return Err(DeliveryError::Secret) };
+
     Ok(values.pop().map(|(_, value)| value))
 }
 
 async fn post(url: &str, headers: &[(&str, &str)], body: String) -> Result<(), DeliveryError> {
-    let status = match http_client::post(url, headers, body).await {
-        Err(HttpClientError::Invalid(_)) => return Err(DeliveryError::Address),
-        result => result?,
-    };
-    if status.is_success() { Ok(()) } else { Err(DeliveryError::Status(status)) }
+    match http_client::post(url, headers, body).await {
+        Ok(status) if status.is_success() => Ok(()),
+        Ok(status) => Err(DeliveryError::Status(status)),
+        Err(HttpClientError::Invalid(_)) => Err(DeliveryError::Address),
+        Err(error) => Err(error.into()),
+    }
 }

@@ -54,15 +54,18 @@ fn transport(url: SmtpUrl<'_>) -> Result<SmtpTransport, smtp::Error> {
     } else {
         SmtpTransport::starttls_relay(url.host)?
     };
+
     if let Some(port) = url.port {
         builder = builder.port(port);
     }
     if let Some((user, password)) = url.login {
         builder = builder.credentials(Credentials::new(decode(user), decode(password)));
     }
+
     Ok(builder.build())
 }
 
+/// Builds the email. The sender is taken from the URL, or else is the account or the recipient.
 fn email(
     url: SmtpUrl<'_>,
     recipient: &str,
@@ -70,16 +73,21 @@ fn email(
 ) -> Result<Message, MailError> {
     let OutgoingMessage { id, text, link, .. } = message;
     let recipient: Address = recipient.parse()?;
+
     // Most servers accept only the address of the account as sender.
-    let account = url.login.and_then(|(user, _)| decode(user).parse().ok());
-    let sender = url.from.map(str::parse::<Address>).transpose()?.or(account);
-    let sender = sender.unwrap_or_else(|| recipient.clone());
+    let account: Option<Address> = url.login.and_then(|(user, _)| decode(user).parse().ok());
+    let sender = match url.from {
+        Some(from) => from.parse::<Address>()?,
+        None => account.unwrap_or_else(|| recipient.clone()),
+    };
+
     let builder = Message::builder()
         .from(Mailbox::new(Some("Covey".to_owned()), sender))
         .to(recipient.into())
         .subject(text.clone())
         .message_id(Some(format!("<{id}@covey>")))
         .header(ContentType::TEXT_PLAIN);
+
     let link = link.as_ref().map(|link| format!("\n{link}\n")).unwrap_or_default();
     Ok(builder.body(format!("{}\n{link}", message.body()))?)
 }
@@ -90,6 +98,9 @@ fn decode(text: &str) -> String {
 
 impl From<smtp::Error> for MailError {
     fn from(error: smtp::Error) -> Self {
-        CertificateError::find(&error).map_or(Self::Smtp(error), Self::Certificate)
+        match CertificateError::find(&error) {
+            Some(refusal) => Self::Certificate(refusal),
+            None => Self::Smtp(error),
+        }
     }
 }

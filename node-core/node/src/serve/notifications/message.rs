@@ -1,4 +1,7 @@
 //! Notifications in the form in which they leave the node.
+//!
+//! A message has a title, a detail and a link to the panel, whatever its destination. `delivery`
+//! renders it as JSON for a webhook, as headers for ntfy, or as an email.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use covey_cluster_logic::questions::QuestionView;
@@ -17,7 +20,7 @@ const MAX_TEXT_BYTES: usize = 1_024;
 /// Message about a problem or a question, or a test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OutgoingMessage {
-    /// Id that all attempts share, also those of other nodes.
+    /// Id that stays the same in every attempt, even if another node makes the attempt.
     pub(super) id: String,
     pub(super) level: MessageLevel,
     /// Sentence for people.
@@ -71,36 +74,22 @@ impl OutgoingMessage {
         questions: &[QuestionView],
         panels: &PairedPanels,
     ) -> Option<Self> {
-        let about = |key: &ProblemKey, message: Self| {
-            let ProblemKey { rule, subject } = key;
-            Self {
-                id: format!("{}/{}/{subject}/{}", node.cluster(), rule.name(), message.id),
-                link: panels.home_link(),
-                problem: Some(key.clone()),
-                subject: Some(node.subject_name(subject)),
-                ..message
-            }
-        };
-
-        Some(match content {
+        let message = match content {
             NotificationContent::Problem { key, episode, problem } => {
                 let is_critical = problem.severity == ProblemSeverity::Critical;
                 let level =
                     if is_critical { MessageLevel::Critical } else { MessageLevel::Warning };
-                about(
-                    key,
-                    Self::new(format!("{episode}/open"), level, &problem.text, &problem.detail),
-                )
+                Self::new(format!("{episode}/open"), level, &problem.text, &problem.detail)
+                    .about_problem(key, node, panels)
             }
             NotificationContent::Ending { key, episode, text, was } => {
                 let detail = format!("The problem was: {was}");
-                about(
-                    key,
-                    Self::new(format!("{episode}/ended"), MessageLevel::Ended, text, &detail),
-                )
+                Self::new(format!("{episode}/ended"), MessageLevel::Ended, text, &detail)
+                    .about_problem(key, node, panels)
             }
             NotificationContent::Question { id, .. } => {
-                Self::question(questions.iter().find(|question| question.id == *id)?, node, panels)
+                let question = questions.iter().find(|question| question.id == *id)?;
+                Self::question(question, node, panels)
             }
             NotificationContent::Missed { since } => Self::new(
                 format!("missed/{}", since.0),
@@ -108,7 +97,9 @@ impl OutgoingMessage {
                 "Notifications from Covey arrive again",
                 "You may have missed some. The page Activity shows what happened.",
             ),
-        })
+        };
+
+        Some(message)
     }
 
     /// Creates a test notification from the node called `name`.
@@ -144,7 +135,20 @@ impl OutgoingMessage {
         })
     }
 
-    /// Leaves out the details of the question, such as the arguments of a tool: they may be private.
+    /// Attaches the problem to a message, and prefixes the id so that it is unique to that problem.
+    fn about_problem(self, key: &ProblemKey, node: &Node, panels: &PairedPanels) -> Self {
+        let ProblemKey { rule, subject } = key;
+        Self {
+            id: format!("{}/{}/{subject}/{}", node.cluster(), rule.name(), self.id),
+            link: panels.home_link(),
+            problem: Some(key.clone()),
+            subject: Some(node.subject_name(subject)),
+            ..self
+        }
+    }
+
+    /// Creates the message for a question. Its details, such as the arguments of a tool, are left
+    /// out because they may be private.
     fn question(question: &QuestionView, node: &Node, panels: &PairedPanels) -> Self {
         let asker = match (question.session, &question.agent) {
             (Some(session), _) => format!("in session {session}"),
@@ -153,8 +157,10 @@ impl OutgoingMessage {
                 format!("on {}", node.subject_name(&Subject::Node(question.by)))
             }
         };
-        let computer = question.node.map(|id| node.subject_name(&Subject::Node(id)));
-        let place = computer.map(|name| format!(" on {name}")).unwrap_or_default();
+        let place = match question.node {
+            Some(addressee) => format!(" on {}", node.subject_name(&Subject::Node(addressee))),
+            None => String::new(),
+        };
         let detail = format!("Asked {asker}. Open Covey{place} to answer.");
 
         let id = format!("question/{}/{}", question.id, question.at.0);
@@ -163,14 +169,25 @@ impl OutgoingMessage {
     }
 
     fn new(id: String, level: MessageLevel, text: &str, detail: &str) -> Self {
-        // Names and reasons come from other nodes, and a line break would add a header to an email.
-        let [text, detail] = [text, detail].map(|text| {
-            let mut line = text.replace(char::is_control, " ");
-            line.truncate(line.floor_char_boundary(MAX_TEXT_BYTES));
-            line
-        });
-        Self { id, level, text, detail, link: None, problem: None, subject: None }
+        Self {
+            id,
+            level,
+            text: single_line(text),
+            detail: single_line(detail),
+            link: None,
+            problem: None,
+            subject: None,
+        }
     }
+}
+
+/// Replaces the control characters of a text, and limits its length.
+///
+/// Names and reasons come from other nodes, and a line break would add a header to an email.
+fn single_line(text: &str) -> String {
+    let mut line = text.replace(char::is_control, " ");
+    line.truncate(line.floor_char_boundary(MAX_TEXT_BYTES));
+    line
 }
 
 #[cfg(test)]

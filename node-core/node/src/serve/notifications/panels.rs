@@ -1,4 +1,7 @@
-//! Links to the panels with which devices are paired. Only a node itself knows its devices.
+//! Links from notifications to the panel, which is the web interface of a node.
+//!
+//! A device such as a phone can open only the panel of a node with which it is paired. Only a node
+//! itself knows its devices, so the sender of a notification asks all members.
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -31,10 +34,11 @@ pub(super) struct PairedPanels(Vec<PairedPanel>);
 #[derive(Debug)]
 struct PairedPanel {
     node: NodeId,
+    /// Highest role among the paired devices of the node.
     role: DeviceRole,
 }
 
-/// Answers the queries of the sender.
+/// Answers the queries of the node that sends notifications.
 pub(super) fn register(rpc: &NodeRpc, devices: Devices) {
     rpc.register(move |_, PairedRoleQuery| {
         let devices = devices.clone();
@@ -49,10 +53,14 @@ impl PairedPanels {
     /// Asks this node and its peers.
     pub(super) async fn find(me: NodeId, rpc: &NodeRpc) -> Self {
         let nodes: Vec<NodeId> = rpc.peers().into_iter().chain([me]).collect();
-        let responses = rpc.query_all(&nodes, &PairedRoleQuery).await.into_iter();
 
-        let mut panels: Vec<PairedPanel> =
-            responses.filter_map(|(node, role)| Some(PairedPanel { node, role: role?? })).collect();
+        let mut panels = Vec::new();
+        for (node, response) in rpc.query_all(&nodes, &PairedRoleQuery).await {
+            if let Some(Some(role)) = response {
+                panels.push(PairedPanel { node, role });
+            }
+        }
+
         panels.sort_by_key(|panel| (Reverse(panel.role), panel.node));
         Self(panels)
     }
@@ -69,20 +77,21 @@ impl PairedPanels {
         role_of: impl Fn(NodeId) -> Option<Role>,
     ) -> Option<String> {
         let panel = self.0.iter().find(|panel| {
-            question.node.is_none_or(|addressee| addressee == panel.node)
-                && role_of(panel.node) >= Some(question.role)
+            let is_addressed = question.node.is_none_or(|addressee| addressee == panel.node);
+            is_addressed && role_of(panel.node) >= Some(question.role)
         })?;
 
-        Some(panel.link(&match question.session {
+        let page = match question.session {
             Some(session) => format!("sessions/{session}"),
             None => format!("sessions?question={}", question.id),
-        }))
+        };
+        Some(panel.link(&page))
     }
 }
 
 impl PairedPanel {
-    fn link(&self, place: &str) -> String {
-        format!("https://{}:{}/#/{place}", panel_host(self.node), Port::HTTPS)
+    fn link(&self, page: &str) -> String {
+        format!("https://{}:{}/#/{page}", panel_host(self.node), Port::HTTPS)
     }
 }
 

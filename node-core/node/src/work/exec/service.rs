@@ -1,4 +1,7 @@
-//! Side of the agent: checks the rights of the requester, and connects the command to the tunnel.
+//! Half of `exec` that runs on the node of the agent.
+//!
+//! The service checks the rights of the requesting member, starts the command, and connects the
+//! command's input and output to the tunnel. The check is repeated while the command runs (X1).
 
 use std::sync::Arc;
 
@@ -22,7 +25,7 @@ use crate::{
         requests::RequestQueue,
         tunnel::{read, write},
     },
-    serve::reservations::{describe, held_by_other},
+    serve::reservations::{describe, held_by_other, member_name},
 };
 
 /// Runs the commands of members in the agents of this node; cheap to clone.
@@ -39,15 +42,19 @@ impl ExecService {
     /// Serves the request of `from` until that node closes the tunnel, or loses its rights (X1).
     pub(super) async fn serve(self, from: NodeId, request: ExecRequest, tunnel: Tunnel) {
         let (mut reader, mut writer) = split(tunnel);
+
+        // The first message tells the requester whether the command was refused, and why.
         let result = self.start(from, request).await;
         if write(&mut writer, &result.as_ref().err()).await.is_err() {
             return;
         }
+
         let Ok((spec, ExecStreams { input, mut output })) = result else {
             // The requester closes first, because closing a tunnel may discard its last message.
             let _closed = read::<ExecInput>(&mut reader).await;
             return;
         };
+
         let forward_input = async {
             while let Ok(piece) = read::<ExecInput>(&mut reader).await {
                 // Input for a command that reads no more is discarded.
@@ -59,6 +66,7 @@ impl ExecService {
                 sleep(CHECK_INTERVAL).await;
             }
         };
+
         tokio::select! {
             () = forward_input => {}
             () = forward_output(&mut output, &mut writer) => {}
@@ -66,6 +74,8 @@ impl ExecService {
         }
     }
 
+    /// Starts the command, and returns the specification of its agent for later checks. The error
+    /// is a phrase for people.
     async fn start(
         &self,
         from: NodeId,
@@ -83,11 +93,12 @@ impl ExecService {
             return Err(describe(&reservation, &views.nodes));
         }
 
-        let requester = views.nodes.iter().find(|node| node.id == from);
-        let requester = requester.map_or_else(|| from.short(), |node| node.name.clone());
-        Ok((spec, self.host.exec((&agent, epoch), command, &requester)?))
+        let requester = member_name(from, &views.nodes);
+        let streams = self.host.exec((&agent, epoch), command, &requester)?;
+        Ok((spec, streams))
     }
 
+    /// Checks that the member `from` may run commands in the agent.
     async fn check(&self, spec: &Arc<AgentSpec>, from: NodeId) -> Result<(), String> {
         let spec = Arc::clone(spec);
         let verdict = self.requests.read(move |node| node.check_exec(&spec, from)).await;
@@ -95,21 +106,26 @@ impl ExecService {
     }
 }
 
-/// Writes the output of a command to the tunnel. Returns only once the tunnel is closed, so that the
-/// requester gets the last message.
+/// Writes the output of a command to the tunnel. Returns only once the tunnel is closed, so that
+/// the requester gets the last message.
 async fn forward_output(
     output: &mut mpsc::Receiver<ExecOutput>,
     writer: &mut (impl AsyncWrite + Unpin),
 ) {
     let mut has_ended = false;
     loop {
+        // `None` is an empty message, whose failure reveals a closed tunnel.
         let piece = if has_ended {
             sleep(CHECK_INTERVAL).await;
             None
         } else {
-            let piece = timeout(CHECK_INTERVAL, output.recv()).await.ok();
-            piece.map(|piece| piece.unwrap_or_else(|| ExecOutput::aborted("the agent has ended")))
+            match timeout(CHECK_INTERVAL, output.recv()).await {
+                Ok(Some(piece)) => Some(piece),
+                Ok(None) => Some(ExecOutput::aborted("the agent has ended")),
+                Err(_elapsed) => None,
+            }
         };
+
         has_ended |= piece.as_ref().is_some_and(ExecOutput::is_last);
         if write(writer, &piece).await.is_err() {
             return;

@@ -1,4 +1,8 @@
-//! Side of the person: sessions that clients write and read.
+//! Half of `exec` that runs on the node of the person.
+//!
+//! Clients send input and poll for output in separate requests. Between these requests, a session
+//! keeps the tunnel to the agent's node open, and buffers both directions. A session ends with its
+//! command, or when its client has been idle for too long.
 
 use std::{collections::BTreeMap, future::pending, io, sync::Arc, time::Duration};
 
@@ -40,6 +44,8 @@ const SILENCE_TIMEOUT: Duration = CHECK_INTERVAL.saturating_mul(12);
 /// Reason for the end of a session whose tunnel has closed.
 const TUNNEL_CLOSED: &str =
     "the connection to the computer of the agent was lost, or that computer has ended the command";
+/// Reason that a reader gets for a session that no longer exists.
+const SESSION_CLOSED: &str = "the command was closed, or has lost its reader";
 
 /// Sessions of this node by id; cheap to clone.
 #[derive(Clone, Debug)]
@@ -50,13 +56,14 @@ pub(crate) struct ExecSessions {
     sessions: Arc<Mutex<BTreeMap<String, Arc<ClientSession>>>>,
 }
 
+/// Queues of one running command.
 #[derive(Debug)]
 struct ClientSession {
     input: mpsc::Sender<ExecInput>,
     output: tokio::sync::Mutex<mpsc::Receiver<ExecOutput>>,
-    /// Notified at each request.
+    /// Notified at each request, which restarts the idle timeout.
     activity: Arc<Notify>,
-    /// Owner of the tunnel.
+    /// Task that owns the tunnel. Aborting it closes the tunnel, which ends the command (X2).
     relay: Task,
 }
 
@@ -77,8 +84,8 @@ impl ExecSessions {
         Self { net: base.net.clone(), tasks: base.tasks.clone(), service, sessions: Arc::default() }
     }
 
-    /// Starts a command in the `agent` on `node`. Returns the id of the session, or the reason for a
-    /// refusal.
+    /// Starts a command in the `agent` on `node`. Returns the id of the session, or the reason for
+    /// a refusal.
     pub(crate) async fn open(
         &self,
         node: NodeId,
@@ -88,8 +95,10 @@ impl ExecSessions {
         if self.sessions.lock().len() >= MAX_SESSIONS {
             return Err(format!("this computer has {MAX_SESSIONS} open commands already"));
         }
+
         // The id is secret, because several people may use the panel of one node.
         let id = hex(&entropy::bytes::<16>().map_err(|error| error.to_string())?);
+
         let handshake = timeout(MAX_WAIT, self.connect(node, ExecRequest { agent, command })).await;
         let tunnel = match handshake {
             Ok(Ok((tunnel, None))) => tunnel,
@@ -98,6 +107,7 @@ impl ExecSessions {
                 return Err("the computer of the agent does not answer".to_owned());
             }
         };
+
         let (input, input_receiver) = mpsc::channel(ExecStreams::CAPACITY);
         let (output_sender, output) = mpsc::channel(ExecStreams::CAPACITY);
         let relay = Task::spawn(relay(tunnel, input_receiver, output_sender));
@@ -105,15 +115,22 @@ impl ExecSessions {
         let session =
             ClientSession { input, output: output.into(), activity: Arc::clone(&activity), relay };
         self.sessions.lock().insert(id.clone(), Arc::new(session));
-        let (sessions, idle_id) = (Arc::clone(&self.sessions), id.clone());
-        self.tasks.spawn(async move {
-            while timeout(IDLE_TIMEOUT, activity.notified()).await.is_ok() {}
-            sessions.lock().remove(&idle_id);
-        });
+        self.close_when_idle(id.clone(), activity);
+
         Ok(id)
     }
 
-    /// Returns the tunnel to the node of the agent, and the refusal of that node.
+    /// Removes a session once its client has made no request for `IDLE_TIMEOUT`.
+    fn close_when_idle(&self, id: String, activity: Arc<Notify>) {
+        let sessions = Arc::clone(&self.sessions);
+        self.tasks.spawn(async move {
+            while timeout(IDLE_TIMEOUT, activity.notified()).await.is_ok() {}
+            sessions.lock().remove(&id);
+        });
+    }
+
+    /// Returns the tunnel to the node of the agent, and the reason if that node refuses the
+    /// command.
     async fn connect(
         &self,
         node: NodeId,
@@ -126,6 +143,7 @@ impl ExecSessions {
         } else {
             open(&self.net, node, &request).await?
         };
+
         let refusal = read(&mut tunnel).await?;
         Ok((tunnel, refusal))
     }
@@ -134,6 +152,7 @@ impl ExecSessions {
     pub(crate) async fn write(&self, id: &str, input: Option<ExecInput>) -> InputOutcome {
         let Some(session) = self.find(id) else { return InputOutcome::Closed };
         let Some(input) = input else { return InputOutcome::Accepted };
+
         let result = timeout(MAX_WAIT, session.input.send(input)).await;
         match result {
             Ok(Ok(())) => InputOutcome::Accepted,
@@ -144,16 +163,18 @@ impl ExecSessions {
 
     /// Removes and returns the queued output; empty if none has arrived within [`MAX_WAIT`].
     pub(crate) async fn read(&self, id: &str) -> Vec<ExecOutput> {
-        let closed = || vec![ExecOutput::aborted("the command was closed, or has lost its reader")];
-        let Some(session) = self.find(id) else { return closed() };
+        let Some(session) = self.find(id) else { return vec![ExecOutput::aborted(SESSION_CLOSED)] };
+
         let mut pieces = Vec::new();
         let receive = async {
             session.output.lock().await.recv_many(&mut pieces, ExecStreams::CAPACITY).await
         };
         let count = timeout(MAX_WAIT, receive).await;
         if matches!(count, Ok(0)) {
-            return closed();
+            // Only a closed channel yields no pieces before the timeout.
+            return vec![ExecOutput::aborted(SESSION_CLOSED)];
         }
+
         if pieces.last().is_some_and(ExecOutput::is_last) {
             self.close(id);
         }
@@ -183,13 +204,19 @@ async fn relay(
     output: mpsc::Sender<ExecOutput>,
 ) {
     let (mut reader, mut writer) = split(tunnel);
+
     let forward_input = async {
-        while let Some(piece) = input.recv().await
-            && write_input(&mut writer, &piece).await.is_ok()
-        {}
-        // The reader notices a closed tunnel too, after the output that has arrived before.
+        while let Some(piece) = input.recv().await {
+            if write_input(&mut writer, &piece).await.is_err() {
+                break;
+            }
+        }
+
+        // Ending the relay here would lose output that is still on its way. The reading half
+        // notices a closed tunnel too, after it has passed that output on.
         pending::<()>().await;
     };
+
     let forward_output = async {
         loop {
             let message = timeout(SILENCE_TIMEOUT, read::<Option<ExecOutput>>(&mut reader)).await;
@@ -198,12 +225,14 @@ async fn relay(
                 Ok(Ok(None)) => continue,
                 Ok(Err(_)) | Err(_) => ExecOutput::aborted(TUNNEL_CLOSED),
             };
+
             let is_last = piece.is_last();
             if output.send(piece).await.is_err() || is_last {
                 return;
             }
         }
     };
+
     tokio::select! {
         () = forward_input => {}
         () = forward_output => {}
@@ -213,8 +242,10 @@ async fn relay(
 /// Writes input to a tunnel, in pieces that fit into its messages.
 async fn write_input(writer: &mut (impl AsyncWrite + Unpin), input: &ExecInput) -> io::Result<()> {
     let ExecInput::Stdin { base64 } = input else { return write(writer, input).await };
+
     for chunk in base64.chunks(ExecCommand::MAX_CHUNK_LEN) {
         write(writer, &ExecInput::Stdin { base64: chunk.into() }).await?;
     }
+
     Ok(())
 }

@@ -1,4 +1,7 @@
 //! Ways in which an image reaches this node: from its registry, or else from a member.
+//!
+//! If the registry does not deliver a pinned image, this node asks the members in turn. A member
+//! that has the image streams it through a tunnel, as an archive of its container engine.
 
 use std::io;
 
@@ -49,25 +52,29 @@ impl NodeImages {
         Self { host, requests, net, inputs }
     }
 
+    /// Tells the node what was found out about the images of an agent.
     pub(super) async fn report(&self, agent: &Name, finding: ImageFinding) {
         // Fails only once the node has stopped.
-        drop(self.inputs.send(Input::Images { name: agent.clone(), finding }).await);
+        let _ = self.inputs.send(Input::Images { name: agent.clone(), finding }).await;
     }
 
     /// Returns `true` if the engine answers, and has all `images`.
     pub(super) async fn has_all(&self, images: &ServiceImages) -> bool {
         let Ok(store) = self.host.images(None).await else { return false };
+
         for image in images.values() {
             if store.has(image).await != Ok(true) {
                 return false;
             }
         }
+
         true
     }
 
     /// Gets the `images` of an agent that the engine lacks. The error is a phrase for people.
     pub(super) async fn fetch(&self, agent: &Name, images: &ServiceImages) -> Result<(), String> {
         let store = self.host.images(None).await.map_err(|error| error.to_string())?;
+
         for image in images.values() {
             if store.has(image).await.map_err(|error| error.to_string())? {
                 continue;
@@ -80,28 +87,31 @@ impl NodeImages {
                 return Err(error.to_string());
             }
         }
+
         Ok(())
     }
 
     /// Serves the request of the member `to`.
     pub(super) async fn send(self, to: NodeId, request: ImageCopyRequest, mut tunnel: Tunnel) {
         let image = request.image.clone();
-        let may_send = move |node: &Node| node.may_send_image(&request.agent, &request.image, to);
-        let Ok(true) = self.requests.read(may_send).await else { return };
+        let may_send =
+            self.requests.read(move |node| node.may_send_image(&request.agent, &request.image, to));
+        let Ok(true) = may_send.await else { return };
         let Ok(store) = self.host.images(None).await else { return };
 
         let has_image = store.has(&image).await == Ok(true);
-        if tunnel::write(&mut tunnel, &has_image).await.is_ok()
-            && has_image
-            && let Err(error) = store.save(&image, tunnel).await
-        {
+        if tunnel::write(&mut tunnel, &has_image).await.is_err() || !has_image {
+            return;
+        }
+
+        if let Err(error) = store.save(&image, tunnel).await {
             tracing::debug!(peer = %to, image = image.name, %error, "the image was not sent");
         }
     }
 
-    /// Returns `true` once a member has sent the image.
+    /// Asks the members for an image, one after another. Returns `true` once a member has sent it.
     async fn copy(&self, store: &ImageStore, agent: &Name, image: &PinnedImage) -> bool {
-        // Only its id finds a copy again.
+        // The engine can find a copied image only by its id.
         if image.id.is_none() {
             return false;
         }
@@ -109,12 +119,16 @@ impl NodeImages {
         let request = ImageCopyRequest { agent: agent.clone(), image: image.clone() };
         for peer in self.requests.read(Node::image_sources).await.unwrap_or_default() {
             match Box::pin(self.copy_from(store, peer, &request)).await {
-                Ok(()) => return true,
+                Ok(()) => {
+                    tracing::info!(%peer, image = image.name, "copied an image from a member");
+                    return true;
+                }
                 Err(error) => {
                     tracing::debug!(%peer, image = image.name, %error, "no copy of the image");
                 }
             }
         }
+
         false
     }
 
@@ -125,14 +139,16 @@ impl NodeImages {
         request: &ImageCopyRequest,
     ) -> io::Result<()> {
         let mut tunnel = tunnel::open(&self.net, peer, request).await?;
-        if !tunnel::read::<bool>(&mut tunnel).await? {
+        let has_image = tunnel::read::<bool>(&mut tunnel).await?;
+        if !has_image {
             return Err(io::ErrorKind::NotFound.into());
         }
+
         store.load(&request.image, tunnel).await.map_err(io::Error::other)
     }
 }
 
-/// Fails if a further image would take the last room from the containers that run.
+/// Fails if the engine's disk is almost full, because running containers need the remaining space.
 pub(super) async fn check_room() -> Result<(), String> {
     match Box::pin(check_requirement(&Requirement::EngineSpace)).await.unmet {
         Some(folder) => Err(format!("the disk of {folder} is almost full")),

@@ -1,4 +1,7 @@
 //! Requests about the images of an agent, to the node that runs it.
+//!
+//! Any node may change a specification, but the container engine with the images is on the agent's
+//! host. `ask_host` finds that node and sends the query, and `answer` handles the query there.
 
 use std::time::Duration;
 
@@ -55,18 +58,28 @@ pub(crate) async fn ask_host(
     action: ImageAction,
 ) -> Result<ServiceImages, String> {
     let name = name.clone();
-    let find_host = move |node: &Node| {
-        let spec = node.spec(&name)?;
-        node.running_instance(spec).or_else(|| {
-            let agent = node.agent(&spec.instances().next()?)?;
-            Some((agent.id, agent.node.or(agent.pin).unwrap_or(agent.owner)))
-        })
-    };
-    let host = requests.read(find_host).await.map_err(|error| error.to_string())?;
-    let (agent, host) = host.ok_or("the agent was removed")?;
+    let found = requests
+        .read(move |node| find_host(node, &name))
+        .await
+        .map_err(|error| error.to_string())?;
+    let (agent, host) = found.ok_or("the agent was removed")?;
 
     let response = rpc.query(host, &ImageQuery { agent, action }).await;
     response.ok_or("the agent's computer did not answer")?
+}
+
+/// Returns a running instance of an agent with its node, or else the first instance with the node
+/// that would start it.
+fn find_host(node: &Node, name: &Name) -> Option<(Name, NodeId)> {
+    let spec = node.spec(name)?;
+    if let Some(running) = node.running_instance(spec) {
+        return Some(running);
+    }
+
+    let first_instance = spec.instances().next()?;
+    let agent = node.agent(&first_instance)?;
+    let host = agent.node.or(agent.pin).unwrap_or(agent.owner);
+    Some((agent.id, host))
 }
 
 /// Answers a query; refuses it unless this node would run the agent for the member `from`.
@@ -77,16 +90,21 @@ pub(super) async fn answer(
 ) -> Option<Result<ServiceImages, String>> {
     let name = query.agent.clone();
     let version = if let ImageAction::Fetch(number) = query.action { Some(number) } else { None };
-    let read_spec = move |node: &Node| {
-        let present = node.spec_to_check(&name, from)?;
-        let Some(number) = version else { return Some(present) };
-        node.spec_version(&name, number).map(|spec| AgentSpec::clone(spec))
-    };
 
-    let spec = images.requests.read(read_spec).await.ok()??;
+    let request = images.requests.read(move |node| {
+        // The rights are checked against the current version, even if another one is fetched.
+        let current = node.spec_to_check(&name, from)?;
+        match version {
+            Some(number) => node.spec_version(&name, number).map(|spec| AgentSpec::clone(spec)),
+            None => Some(current),
+        }
+    });
+    let Ok(Some(spec)) = request.await else { return None };
+
     Some(Box::pin(execute(&images, &spec, query)).await)
 }
 
+/// Performs the action of a query. The result is empty for actions that yield no pins.
 async fn execute(
     images: &NodeImages,
     spec: &AgentSpec,
@@ -94,6 +112,7 @@ async fn execute(
 ) -> Result<ServiceImages, String> {
     let mut pins = ServiceImages::new();
     let Runtime::Project(project) = &spec.runtime else { return Ok(pins) };
+
     let store = images.host.images(Some(&query.agent)).await.map_err(|error| error.to_string())?;
     let mut present = spec.runtime.images();
 
@@ -108,14 +127,18 @@ async fn execute(
             for (service, image) in present {
                 check_room().await?;
                 let newer = store.pull_newer(&image).await.map_err(|error| error.to_string())?;
-                pins.extend(newer.map(|pin| (service, pin)));
+                if let Some(pin) = newer {
+                    pins.insert(service, pin);
+                }
             }
+
             // A new digest may have changed only the images of other architectures.
             if pins.is_empty() {
                 upkeep::check(images, &store, &spec.name, spec.runtime.images()).await;
             }
         }
     }
+
     Ok(pins)
 }
 

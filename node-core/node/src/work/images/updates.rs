@@ -1,4 +1,8 @@
 //! Changes that a node makes to specifications by itself: first pins, and updates at night.
+//!
+//! A pin records which exact image a tag stood for. Once a new project runs, its images are pinned
+//! to those that its host has pulled. If the project has automatic updates, newer images are pulled
+//! at night, and their pins are written as a new version of the specification.
 
 use std::{collections::BTreeMap, ops::Range, time::Duration};
 
@@ -25,9 +29,11 @@ const ATTEMPT_INTERVAL: Duration = Duration::from_mins(30);
 /// Adds the missing pins to the agents of this node's user, until the node stops.
 pub(super) async fn pin_images(base: Base, rpc: NodeRpc) {
     let Base { id: me, requests, inputs, .. } = base;
-    // Versions whose host had no pins, as for a single container with a local image.
+    // Versions whose host had no pins, as for a single container with a local image. The key is the
+    // agent with the time of its version, and the value is the time at which the host was asked.
     let mut without_pins: BTreeMap<(Name, Wall), Wall> = BTreeMap::new();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &inputs);
+
     while ticks.next().await {
         let Ok(mut versions) = requests.read(move |node| unpinned(node, me)).await else { return };
         without_pins.retain(|_, asked| !has_passed(*asked, RETRY_INTERVAL));
@@ -37,6 +43,7 @@ pub(super) async fn pin_images(base: Base, rpc: NodeRpc) {
             let Ok(images) = ask_host(&requests, &rpc, &name, ImageAction::Pin).await else {
                 continue;
             };
+
             if images.values().any(|image| image.id.is_none()) {
                 without_pins.insert((name.clone(), written), clock::wall());
             }
@@ -47,28 +54,39 @@ pub(super) async fn pin_images(base: Base, rpc: NodeRpc) {
     }
 }
 
-/// Returns the running agents of `me` with an image without a pin, and the times of their versions.
+/// Returns the running agents of `me` that have an unpinned image, each with the time at which its
+/// current version was written.
 fn unpinned(node: &Node, me: NodeId) -> Vec<(Name, Wall)> {
-    let version = |spec: &AgentSpec| {
-        spec.runtime.images().values().find(|image| image.id.is_none())?;
-        node.running_instance(spec)?;
-        let latest = node.spec_versions(&spec.name).into_iter().next()?;
-        let is_own = latest.author == me && latest.state == SpecVersionState::Current;
-        is_own.then(|| (spec.name.clone(), latest.at))
-    };
-    node.specs().filter_map(|spec| version(spec)).collect()
+    let mut versions = Vec::new();
+    for spec in node.specs() {
+        let lacks_pin = spec.runtime.images().values().any(|image| image.id.is_none());
+        if !lacks_pin || node.running_instance(spec).is_none() {
+            continue;
+        }
+
+        let Some(latest) = node.spec_versions(&spec.name).into_iter().next() else { continue };
+        if latest.author == me && latest.state == SpecVersionState::Current {
+            versions.push((spec.name.clone(), latest.at));
+        }
+    }
+
+    versions
 }
 
 /// Installs the automatic updates that are due, one at a time, until the node stops.
 pub(super) async fn update_at_night(base: Base, rpc: NodeRpc) {
     let mut attempts: BTreeMap<Name, Wall> = BTreeMap::new();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+
     while ticks.next().await {
         let Ok(mut due) = base.requests.read(Node::automatic_updates).await else { return };
         attempts.retain(|_, at| !has_passed(*at, ATTEMPT_INTERVAL));
         due.retain(|name, _| !attempts.contains_key(name));
-        let next = due.pop_first().filter(|_| is_night(clock::wall(), local_zone()));
-        let Some((name, services)) = next else { continue };
+
+        let Some((name, services)) = due.pop_first() else { continue };
+        if !is_night(clock::wall(), local_zone()) {
+            continue;
+        }
 
         attempts.insert(name.clone(), clock::wall());
         if let Err(error) = update(&base, &rpc, name.clone(), services).await {
@@ -77,6 +95,7 @@ pub(super) async fn update_at_night(base: Base, rpc: NodeRpc) {
     }
 }
 
+/// Has the agent's host pull the newest images of `services`, and updates the agent to them.
 async fn update(
     base: &Base,
     rpc: &NodeRpc,
@@ -88,24 +107,37 @@ async fn update(
     let Ok(Some(spec)) = spec else { return Ok(()) };
 
     let command = Command::UpdateAgent { spec: Box::new(spec) };
-    base.requests.command(base.id, command).await.map(drop).map_err(|error| error.to_string())
+    base.requests.command(base.id, command).await.map_err(|error| error.to_string())?;
+    Ok(())
 }
 
-/// Returns the specification with `pins`, if the update is still wanted after the minutes of a pull.
+/// Returns the specification with `pins`; `None` if that changes nothing.
 fn updated_spec(node: &Node, name: &Name, mut pins: ServiceImages) -> Option<AgentSpec> {
-    let present = node.spec(name).filter(|_| node.automatic_updates().contains_key(name))?;
+    let present = node.spec(name)?;
+
+    // A pull takes minutes, in which a person may have turned updates off or skipped an image.
+    if !node.automatic_updates().contains_key(name) {
+        return None;
+    }
     pins.retain(|service, pin| {
         pin.hash().is_some_and(|hash| !node.skips_image(present, service, hash))
     });
 
     let mut spec = AgentSpec::clone(present);
     spec.runtime.set_pins(&pins);
-    (spec != **present).then_some(spec)
+    if spec == **present { None } else { Some(spec) }
 }
 
+/// Returns the time zone from the variable `TZ`, or else from the system, or else UTC.
 fn local_zone() -> Tz {
-    let stated = std::env::var("TZ").ok().and_then(|zone| zone.parse().ok());
-    stated.or_else(|| iana_time_zone::get_timezone().ok()?.parse().ok()).unwrap_or(Tz::UTC)
+    if let Ok(name) = std::env::var("TZ")
+        && let Ok(zone) = name.parse::<Tz>()
+    {
+        return zone;
+    }
+
+    let Ok(name) = iana_time_zone::get_timezone() else { return Tz::UTC };
+    name.parse().unwrap_or(Tz::UTC)
 }
 
 fn is_night(now: Wall, zone: Tz) -> bool {

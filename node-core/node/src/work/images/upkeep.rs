@@ -1,4 +1,8 @@
-//! Recurring work on the engine of this node: missing images, newer images, and unused ones.
+//! Recurring work on the container engine of this node.
+//!
+//! The node watches the images of the projects that it runs, or may have to take over. Three tasks
+//! fetch the watched images that are missing, ask the registries for newer images, and remove the
+//! images that are no longer needed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -22,12 +26,13 @@ use crate::base::{Base, ticks::Ticks};
 const PRESENCE_INTERVAL: Duration = Duration::from_mins(1);
 /// Longest delay after a failed fetch: four requests an hour.
 const MAX_FETCH_DELAY: Duration = Duration::from_mins(15);
-/// Interval of the looks for newer images.
+/// Interval of the checks for newer images.
 const CHECK_INTERVAL: Duration = Duration::from_hours(24);
-/// Interval of the removals. It exceeds the longest pull, whose images no version names yet.
+/// Interval of the removals. It exceeds the longest pull, because freshly pulled images look unused
+/// until a version of the specification names them.
 const REMOVAL_INTERVAL: Duration = Duration::from_hours(1);
 
-/// Next look at the images of an agent.
+/// Schedule of the next check that the images of an agent are present.
 struct NextLook {
     at: Instant,
     /// Number of fetches that have failed in a row.
@@ -38,10 +43,15 @@ struct NextLook {
 pub(super) async fn keep_present(base: Base, node: NodeImages) {
     let mut looks: BTreeMap<Name, NextLook> = BTreeMap::new();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+
     while ticks.next().await {
         let Ok(mut watched) = base.requests.read(Node::watched_images).await else { return };
-        let is_dropped = |name: &&Name| watched.iter().all(|each| each.agent != **name);
-        let dropped: Vec<Name> = looks.keys().filter(is_dropped).cloned().collect();
+
+        let dropped: Vec<Name> = looks
+            .keys()
+            .filter(|name| watched.iter().all(|each| each.agent != **name))
+            .cloned()
+            .collect();
         for agent in dropped {
             looks.remove(&agent);
             node.report(&agent, ImageFinding::Unwatched).await;
@@ -51,7 +61,9 @@ pub(super) async fn keep_present(base: Base, node: NodeImages) {
             each.report.presence == ImagePresence::Pending
                 || looks.get(&each.agent).is_none_or(|look| look.at <= Instant::now())
         });
+
         for WatchedImages { agent, images, report, .. } in watched {
+            // A fetch may take long, and the images must not count as present meanwhile.
             if report.presence == ImagePresence::Present && !node.has_all(&images).await {
                 let finding = ImageFinding::Presence(images.clone(), ImagePresence::Pending);
                 node.report(&agent, finding).await;
@@ -71,6 +83,7 @@ pub(super) async fn keep_present(base: Base, node: NodeImages) {
 }
 
 impl NextLook {
+    /// Schedules the next check, with exponential backoff after failed fetches.
     fn after(failures: u32) -> Self {
         let backoff = ROUND_INTERVAL.saturating_mul(2_u32.saturating_pow(failures));
         let delay = if failures == 0 { PRESENCE_INTERVAL } else { backoff.min(MAX_FETCH_DELAY) };
@@ -83,17 +96,17 @@ pub(super) async fn check_daily(base: Base, node: NodeImages) {
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
     while ticks.next().await {
         let Ok(watched) = base.requests.read(Node::watched_images).await else { return };
+
         for WatchedImages { agent, images, checks_updates, report } in watched {
             let is_due = report.check.is_none_or(|check| {
-                has_passed(
-                    check.at,
-                    if check.error.is_some() { RETRY_INTERVAL } else { CHECK_INTERVAL },
-                )
+                let interval = if check.error.is_some() { RETRY_INTERVAL } else { CHECK_INTERVAL };
+                has_passed(check.at, interval)
             });
-            if checks_updates
-                && is_due
-                && let Ok(store) = base.host.images(None).await
-            {
+            if !checks_updates || !is_due {
+                continue;
+            }
+
+            if let Ok(store) = base.host.images(None).await {
                 Box::pin(check(&node, &store, &agent, images)).await;
             }
         }
@@ -113,26 +126,33 @@ pub(super) async fn check(
         unchecked: Vec::new(),
         error: None,
     };
+
     for (service, image) in &images {
         if !image.has_tag() {
             continue;
         }
+
         match store.newer(image).await {
-            Ok(hash) => check.newer.extend(hash.map(|hash| (service.clone(), hash))),
+            Ok(Some(hash)) => {
+                check.newer.insert(service.clone(), hash);
+            }
+            Ok(None) => {}
             Err(error) => {
                 check.unchecked.push(service.clone());
                 check.error.get_or_insert_with(|| Excerpt::new(&error.to_string()));
             }
         }
     }
+
     node.report(agent, ImageFinding::Check(images, check)).await;
 }
 
-/// Removes the images of this node that two looks in a row find unused, until the node stops.
+/// Removes the images that two checks in a row find unused, until the node stops.
 pub(super) async fn remove_unused(base: Base) {
     let mut unused_before = BTreeSet::new();
     let mut last_look = clock::wall();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
+
     while ticks.next().await {
         if !has_passed(last_look, REMOVAL_INTERVAL) {
             continue;
@@ -141,8 +161,10 @@ pub(super) async fn remove_unused(base: Base) {
 
         let Ok(kept) = base.requests.read(Node::kept_images).await else { return };
         let Ok(store) = base.host.images(None).await else { continue };
+
         let unused = store.unused(&kept).await.unwrap_or_default();
-        for id in &unused & &unused_before {
+        let unused_twice = &unused & &unused_before;
+        for id in unused_twice {
             match store.remove(&id).await {
                 Ok(()) => tracing::info!(image = id, "removed an unused image"),
                 Err(error) => tracing::debug!(image = id, %error, "an unused image stays"),
@@ -152,7 +174,8 @@ pub(super) async fn remove_unused(base: Base) {
     }
 }
 
-/// Returns `true` once the wall clock, which also counts a sleep, is `span` away from `then`.
+/// Whether `span` has passed since `then`, or the clock was set back by as much. The wall clock is
+/// used because it keeps running while the computer sleeps.
 pub(super) fn has_passed(then: Wall, span: Duration) -> bool {
     Duration::from_millis(clock::wall().0.abs_diff(then.0)) >= span
 }

@@ -1,4 +1,11 @@
 //! Execution of one job: its files, its program, and its result.
+//!
+//! The runner calls `JobExecution::run` for each attempt on this node. The attempt waits for a CPU,
+//! verifies the submitter's signature, restores the input files, runs the program, and stores the
+//! output. Files that the program wrote and that reach nobody are set aside as leftovers.
+//!
+//! Each job has a folder that is named after its id. Even when empty, this folder is the job's
+//! marker: it tells a restarted node that the job had begun (J3).
 
 use std::{
     array,
@@ -53,6 +60,7 @@ pub(crate) struct JobExecution {
     requests: RequestQueue,
     /// Parent of the jobs' folders; holds nothing else.
     folder: PathBuf,
+    /// Number of times that each signed job has started on this node (J5).
     starts: StartLog,
     /// Permits of each class of jobs, one per CPU; see [`Queue::job_class`].
     processors: [Arc<Semaphore>; Queue::JOB_CLASSES],
@@ -68,8 +76,19 @@ struct PreparedJob {
     program: JobProgram,
     /// `true` if another node can be tried, should the program be missing on this one.
     has_alternative: bool,
+    /// Lease of a scheduled run (J4); `None` for a job that needs none.
     lease: Option<RunLease>,
+    /// CPU of the job, which is released when the job is dropped.
     _processor: OwnedSemaphorePermit,
+}
+
+/// Standard output and standard error in the result of a job.
+#[derive(Default)]
+struct ResultOutput {
+    stdout: JobOutput,
+    stderr: JobOutput,
+    /// Id of the output if it is stored as files. The two inline parts are then empty.
+    out: Option<ContentId>,
 }
 
 /// Reason why a job did not begin, or has no result.
@@ -123,6 +142,7 @@ impl JobExecution {
         let interrupted = recover_interrupted(&folder, host.leftovers())?;
         let processors = array::from_fn(|_| Arc::new(Semaphore::new(processors.into())));
         let starts = StartLog::open(folder.with_extension("starts"))?;
+
         Ok((Self { jobs, host, requests, folder, starts, processors }, interrupted))
     }
 
@@ -138,56 +158,76 @@ impl JobExecution {
             preparation = self.prepare(id, task, &folder) => preparation,
             _ = &mut stop_signal => Err(ExecutionError::NotBegun("it was cancelled")),
         };
+
         let is_prepared = preparation.is_ok();
         let end = match preparation {
-            Ok(job) => {
-                let limit = Duration::from_millis(task.spec.timeout_ms);
-                let start = Instant::now();
-                let lease = job.lease;
-                let expiry = async {
-                    match lease {
-                        Some(lease) => lease.hold(|| self.confirm_lease(id, task)).await,
-                        None => pending().await,
-                    }
-                };
-                let mut has_timed_out = false;
-                let mut has_expired = false;
-                let stop = async {
-                    tokio::select! {
-                        _ = &mut stop_signal => {}
-                        () = sleep(limit) => has_timed_out = true,
-                        () = expiry => has_expired = true,
-                    }
-                };
-                match self.execute_counted(id, job, &folder, stop).await {
-                    _ if has_expired => {
-                        AttemptEnd::Lost { reason: "its computer lost the others".to_owned() }
-                    }
-                    Ok(result) if has_timed_out => {
-                        let exit = JobExit::Timeout(task.spec.timeout_ms);
-                        success_end(JobResult { exit, ..result }, start.elapsed())
-                    }
-                    Ok(result) => success_end(result, start.elapsed()),
-                    Err(error) => failure_end(&error),
-                }
-            }
+            Ok(job) => self.run_prepared(id, task, job, &folder, &mut stop_signal).await,
             Err(error) => failure_end(&error),
         };
         self.jobs.close_spool(id);
+
+        // The end is reported only after the files of the job are gone (J2).
         let has_begun = !matches!(end, AttemptEnd::NotStarted { .. } | AttemptEnd::Unable { .. });
         let written = if is_prepared { undelivered_folders(&end) } else { &[] };
         let leftovers = self.host.leftovers().clone();
-        let clean_up = move || {
+        let cleanup = spawn_blocking(move || {
             if has_begun {
                 clear_but_keep_marker(&folder, id, written, &leftovers);
             } else {
                 remove(&folder);
             }
-        };
-        if let Err(error) = spawn_blocking(clean_up).await {
+        });
+        if let Err(error) = cleanup.await {
             tracing::warn!(job = id, %error, "cannot delete the files of a job");
         }
+
         end
+    }
+
+    /// Runs the program of a job until it exits, is stopped, times out, or loses its lease (J4).
+    async fn run_prepared(
+        &self,
+        id: u64,
+        task: &Task,
+        job: PreparedJob,
+        folder: &Path,
+        stop_signal: &mut oneshot::Receiver<()>,
+    ) -> AttemptEnd {
+        let limit = Duration::from_millis(task.spec.timeout_ms);
+        let start = Instant::now();
+
+        let lease = job.lease;
+        let expiry = async {
+            match lease {
+                Some(lease) => lease.hold(|| self.confirm_lease(id, task)).await,
+                None => pending().await,
+            }
+        };
+
+        let mut has_timed_out = false;
+        let mut has_expired = false;
+        let stop = async {
+            tokio::select! {
+                _ = stop_signal => {}
+                () = sleep(limit) => has_timed_out = true,
+                () = expiry => has_expired = true,
+            }
+        };
+        let outcome = self.execute_counted(id, job, folder, stop).await;
+
+        if has_expired {
+            tracing::warn!(job = id, "job was ended because its lease has expired");
+            return AttemptEnd::Lost { reason: "its computer lost the others".to_owned() };
+        }
+
+        match outcome {
+            Ok(result) if has_timed_out => {
+                let exit = JobExit::Timeout(task.spec.timeout_ms);
+                success_end(JobResult { exit, ..result }, start.elapsed())
+            }
+            Ok(result) => success_end(result, start.elapsed()),
+            Err(error) => failure_end(&error),
+        }
     }
 
     /// Returns `true` if the run of a schedule is still assigned to this node.
@@ -209,21 +249,28 @@ impl JobExecution {
         let queue = task.spec.queue.clone();
         let unable = task.unable.clone();
         let submitter = task.by;
+
         let permission = self.requests.read(move |node| {
             let (own_candidates, other_candidates): (Vec<_>, Vec<_>) = node
                 .task_candidates(&queue)
                 .into_iter()
                 .partition(|candidate| candidate.node == node.id());
-            // The queue names only a prefix of the submitter's id.
+
+            // The role is checked too, because the queue names only a prefix of the submitter's id.
             let is_permitted =
                 !own_candidates.is_empty() && node.role_of(submitter) >= Some(Role::Operator);
+            if !is_permitted {
+                return None;
+            }
+
             let has_alternative =
                 other_candidates.iter().any(|candidate| !unable.contains(&candidate.agent));
-            is_permitted.then(|| (node.cluster(), has_alternative))
+            Some((node.cluster(), has_alternative))
         });
         let Ok(Some((cluster, has_alternative))) = permission.await else {
             return Err(ExecutionError::NotBegun("the computer does not run this program"));
         };
+
         let terms = task.verified_terms(cluster).ok_or(ExecutionError::Unsigned)?;
         Ok((terms.clone(), has_alternative))
     }
@@ -240,39 +287,43 @@ impl JobExecution {
         let Ok(Some(_processor)) = timeout(BEGIN_TIMEOUT, processor).await else {
             return Err(ExecutionError::NotBegun("all processors of the computer are busy"));
         };
+
         let (terms, has_alternative) = self.authorise(task).await?;
         let spec = job_of(&task.spec)?.clone();
+
         let work = folder.join(WORK);
         let input = folder.join("input");
         // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
         // the command has not begun, so another node may run it.
         folder::create_private(&work).map_err(io::Error::other)?;
+
         let mut inputs: Vec<(ContentId, &PathBuf)> = Vec::new();
         inputs.extend(spec.send.iter().chain(&spec.inputs).map(|files| (*files, &work)));
         inputs.extend(spec.stdin.iter().chain(&spec.arguments).map(|files| (*files, &input)));
         for (files, target) in inputs {
-            let result = self.jobs.content().restore(files, &[task.by], target.clone()).await;
-            result.map_err(|error| match duplicate_file_name(&error, target) {
-                // Other systems have links, names that differ only in case, and names such as `a?`.
-                _ if cfg!(windows)
-                    && has_alternative
-                    && matches!(error, ContentFetchError::Store(_)) =>
-                {
-                    ExecutionError::CannotRun(JobError::CannotRun(error.to_string()))
-                }
-                Some(name) => ExecutionError::SameName(name),
-                None => error.into(),
-            })?;
+            self.jobs
+                .content()
+                .restore(files, &[task.by], target.clone())
+                .await
+                .map_err(|error| restore_error(error, target, has_alternative))?;
         }
+
         let program = job_program(&spec, id, self.jobs.node(), &work);
+
+        // The inputs are recorded, so that only the files that the program writes become leftovers.
         let recording = spawn_blocking(move || Leftovers::record_start(&work)).await;
         recording.map_err(io::Error::other)?.map_err(io::Error::other)?;
+
         let scratch = folder.join("tmp");
-        let stdin = spec.stdin.map(|_| input_file(&input, "stdin")).transpose()?;
+        let stdin = match spec.stdin {
+            Some(_) => Some(input_file(&input, "stdin")?),
+            None => None,
+        };
         let arguments = match spec.arguments {
             Some(_) => tokio::fs::read(input_file(&input, JobSpec::ARGUMENTS_FILE)?).await?,
             None => Vec::new(),
         };
+
         let name = task.spec.session.clone().or_else(|| program_name(&spec.command));
         let identity = Arc::new(JobIdentity::new(id, task.by, &spec));
         let JobSpec { memory_mib, cpu_percent, .. } = spec;
@@ -287,6 +338,7 @@ impl JobExecution {
             cpu_percent,
             seal_secret: sealed::seal,
         };
+
         // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
         // skip the sync, which would slow down a map with thousands of jobs.
         if task.spec.attempts == 1 {
@@ -294,10 +346,13 @@ impl JobExecution {
             let sync_result = spawn_blocking(move || folder::sync(&parent)).await;
             sync_result.map_err(io::Error::other)?.map_err(io::Error::other)?;
         }
-        let mut lease = None;
-        if task.spec.queue.is_leased() {
-            lease = Some(RunLease::acquire(|| self.confirm_lease(id, task)).await);
-        }
+
+        let lease = if task.spec.queue.is_leased() {
+            Some(RunLease::acquire(|| self.confirm_lease(id, task)).await)
+        } else {
+            None
+        };
+
         let submitter = task.by;
         Ok(PreparedJob { submitter, terms, spec, program, has_alternative, lease, _processor })
     }
@@ -310,18 +365,24 @@ impl JobExecution {
         folder: &Path,
         stop: impl Future<Output = ()> + Send,
     ) -> Result<JobResult, ExecutionError> {
-        let (starts, submitter, terms) = (self.starts.clone(), job.submitter, job.terms.clone());
+        let starts = self.starts.clone();
+        let submitter = job.submitter;
+        let terms = job.terms.clone();
         let recording = spawn_blocking(move || starts.record(submitter, &terms)).await;
         // As in `prepare`, a full disk does not fail a job that has not begun.
         let count = recording.map_err(io::Error::other)?.map_err(io::Error::other)?;
-        let count = count.ok_or(ExecutionError::Replayed)?;
+        let Some(count) = count else { return Err(ExecutionError::Replayed) };
+
         let result = Box::pin(self.execute(id, job, folder, stop)).await;
+
+        // A program that could not begin must not use up a start.
         if matches!(result, Err(ExecutionError::CannotRun(_))) {
             let starts = self.starts.clone();
             if let Ok(Err(error)) = spawn_blocking(move || starts.take_back(count)).await {
                 tracing::warn!(job = id, %error, "a job that did not begin counts as started");
             }
         }
+
         result
     }
 
@@ -334,6 +395,7 @@ impl JobExecution {
         stop: impl Future<Output = ()> + Send,
     ) -> Result<JobResult, ExecutionError> {
         let spool = self.jobs.open_spool(id, folder.join("spool"));
+
         let start = Instant::now();
         let exit = match self.host.run_job(job.program, &spool, stop).await {
             Ok(exit) => exit,
@@ -341,47 +403,61 @@ impl JobExecution {
                 if job.has_alternative {
                     return Err(ExecutionError::CannotRun(error));
                 }
+
+                // No other node can be tried, so the job fails as it would in a shell.
                 let text = format!("covey: {error}\n");
                 spool.append(JobStream::Stderr, text.as_bytes()).await?;
                 JobExit::Code(EXIT_NOT_FOUND)
             }
             Err(JobError::Io(error)) => return Err(error.into()),
         };
+
         let took_ms = start.elapsed().saturating_millis();
         spool.complete();
-        let (stdout, stderr, out) = self.store_output(id, &spool, folder).await?;
+        let ResultOutput { stdout, stderr, out } = self.store_output(id, &spool, folder).await?;
         let fetched = self.collect(job.spec.fetch, folder).await?;
+
         // Copies the result's files to the submitter, so that they survive the loss of this node.
-        for files in out.into_iter().chain(fetched).filter(|_| job.submitter != self.jobs.node()) {
-            if let Err(error) = self.jobs.content().send(files, job.submitter).await {
-                tracing::debug!(job = id, %error, "files of a job are on its node only");
+        if job.submitter != self.jobs.node() {
+            for files in out.into_iter().chain(fetched) {
+                if let Err(error) = self.jobs.content().send(files, job.submitter).await {
+                    tracing::debug!(job = id, %error, "files of a job are on its node only");
+                }
             }
         }
+
         Ok(JobResult { exit, node: self.jobs.node(), took_ms, stdout, stderr, out, fetched })
     }
 
-    /// Returns standard output, standard error, and the id of stored output. Short output is
-    /// returned inline; longer output is stored as files, and the two inline parts are empty.
+    /// Returns the output of a job for its result. Short output is inline, and longer output is
+    /// stored as files.
     async fn store_output(
         &self,
         id: u64,
         spool: &JobSpool,
         folder: &Path,
-    ) -> Result<(JobOutput, JobOutput, Option<ContentId>), ExecutionError> {
+    ) -> Result<ResultOutput, ExecutionError> {
         if spool.size() <= JobResult::MAX_INLINE {
             let (stdout, stderr) = spool.separate(Vec::new(), Vec::new()).await?;
             // Workflows and clients use inline output as it is, without opening its secrets.
             if !sealed::has_secret(id, &stdout) {
-                return Ok((JobOutput::new(stdout), JobOutput::new(stderr), None));
+                return Ok(ResultOutput {
+                    stdout: JobOutput::new(stdout),
+                    stderr: JobOutput::new(stderr),
+                    out: None,
+                });
             }
         }
+
         let output = folder.join("output");
         folder::create_private(&output)?;
-        let files = [JobStream::Stdout, JobStream::Stderr].map(|stream| output.join(stream.name()));
-        let [stdout, stderr] = &files;
-        // Closes the two files.
-        drop(spool.separate(File::create(stdout).await?, File::create(stderr).await?).await?);
-        Ok((JobOutput::default(), JobOutput::default(), Some(self.store(output).await?)))
+        let stdout = File::create(output.join(JobStream::Stdout.name())).await?;
+        let stderr = File::create(output.join(JobStream::Stderr.name())).await?;
+        // The two files are closed before they are stored.
+        drop(spool.separate(stdout, stderr).await?);
+
+        let out = self.store(output).await?;
+        Ok(ResultOutput { out: Some(out), ..ResultOutput::default() })
     }
 
     /// Stores the files of the working folder that match `patterns`; `None` if there are none.
@@ -393,36 +469,56 @@ impl JobExecution {
         if patterns.is_empty() {
             return Ok(None);
         }
+
         let work = folder.join(WORK);
         let fetched = folder.join(FETCHED);
         let to = fetched.clone();
         let move_task = spawn_blocking(move || move_matching(&work, &patterns, &to));
-        if move_task.await.map_err(io::Error::other)?? {
-            Ok(Some(self.store(fetched).await?))
-        } else {
-            Ok(None)
+        let has_moved = move_task.await.map_err(io::Error::other)??;
+        if !has_moved {
+            return Ok(None);
         }
+
+        Ok(Some(self.store(fetched).await?))
     }
 
+    /// Adds a folder to the content store, and offers it to the other members.
     async fn store(&self, folder: PathBuf) -> Result<ContentId, ExecutionError> {
         let content = self.jobs.content();
-        let result = content.run(move |store| store.put_tree(&folder)).await;
-        let id = result.map_err(store_error_to_io)?;
+        let id =
+            content.run(move |store| store.put_tree(&folder)).await.map_err(store_error_to_io)?;
         content.provide(id);
         Ok(id)
     }
 }
 
-/// Returns the specification of a job. The submitter chose the queue, by which this node has accepted
-/// the job, so both must state the same isolation and secrets.
+/// Returns the specification of a job.
+///
+/// This node has accepted the job by its queue, which the submitter chose. The specification must
+/// therefore state the same isolation and secrets as the queue.
 fn job_of(task: &NewTask) -> Result<&JobSpec, ExecutionError> {
     let spec = task.payload.job().ok_or(ExecutionError::NoJob)?;
     let isolation = Isolation::from_confinement(spec.confinement.as_ref());
     let secrets: BTreeSet<_> = spec.secrets.iter().cloned().collect();
-    let queue = task.queue.job();
-    let is_as_stated =
-        queue.is_some_and(|queue| queue.isolation == isolation && queue.secrets == secrets);
-    if is_as_stated { Ok(spec) } else { Err(ExecutionError::WrongQueue) }
+
+    match task.queue.job() {
+        Some(queue) if queue.isolation == isolation && queue.secrets == secrets => Ok(spec),
+        _ => Err(ExecutionError::WrongQueue),
+    }
+}
+
+/// Classifies an error from restoring the input files of a job into the folder `target`.
+fn restore_error(error: ContentFetchError, target: &Path, has_alternative: bool) -> ExecutionError {
+    // Another system may be able to write what Windows cannot: links, names that differ only in
+    // case, and names such as `a?`.
+    if cfg!(windows) && has_alternative && matches!(error, ContentFetchError::Store(_)) {
+        return ExecutionError::CannotRun(JobError::CannotRun(error.to_string()));
+    }
+
+    match duplicate_file_name(&error, target) {
+        Some(name) => ExecutionError::SameName(name),
+        None => error.into(),
+    }
 }
 
 /// Returns the path of a file in the folder `input`, whose entries the submitter chose.
@@ -434,6 +530,7 @@ fn input_file(input: &Path, name: &str) -> io::Result<PathBuf> {
     if path.symlink_metadata()?.is_file() {
         return Ok(path);
     }
+
     Err(io::Error::new(ErrorKind::InvalidInput, format!("its input {name} is no regular file")))
 }
 
@@ -448,22 +545,32 @@ fn job_program(spec: &JobSpec, id: u64, node: NodeId, work: &Path) -> Program {
     }
 }
 
-/// Returns the name of the program that a command runs, such as `ffmpeg`. For a shell with a script,
-/// that is the first program of the script.
+/// Returns the name of the program that a command runs, such as `ffmpeg`. For a shell with a
+/// script, that is the first program of the script.
 fn program_name(command: &[String]) -> Option<Name> {
-    let name_of =
-        |path: &str| Name::new(&Path::new(path).file_name()?.to_str()?.to_lowercase()).ok();
-    let of_script = match command {
-        [_, option, script, ..]
-            if option == "-c" && name_of(command.first()?)?.as_str().ends_with("sh") =>
-        {
-            let steps =
-                script.split(['&', ';', '\n']).filter_map(|step| step.split_whitespace().next());
-            steps.filter(|word| *word != "cd").find_map(name_of)
+    let program = executable_name(command.first()?)?;
+
+    if let [_, option, script, ..] = command
+        && option == "-c"
+        && program.as_str().ends_with("sh")
+    {
+        for step in script.split(['&', ';', '\n']) {
+            if let Some(word) = step.split_whitespace().next()
+                && word != "cd"
+                && let Some(name) = executable_name(word)
+            {
+                return Some(name);
+            }
         }
-        _ => None,
-    };
-    of_script.or_else(|| name_of(command.first()?))
+    }
+
+    Some(program)
+}
+
+/// Returns the last part of a path in lower case; `None` if that is not a valid name.
+fn executable_name(path: &str) -> Option<Name> {
+    let file_name = Path::new(path).file_name()?.to_str()?;
+    Name::new(&file_name.to_lowercase()).ok()
 }
 
 /// Returns the environment of a job: the variables of its specification, its identity, and its
@@ -476,12 +583,12 @@ fn job_variables(
     node: NodeId,
     data: &Path,
 ) -> BTreeMap<String, String> {
-    let to_entry = |(name, value): (&str, String)| (name.to_owned(), value);
-    let mut variables =
-        BTreeMap::from([to_entry((DataFolder::VARIABLE, data.display().to_string()))]);
+    // The specification may override the data folder, but not the identity.
+    let mut variables = BTreeMap::new();
+    variables.insert(DataFolder::VARIABLE.to_owned(), data.display().to_string());
     variables.extend(spec_env.clone());
-    let identity = [("COVEY_NODE", node.to_string()), (JobSpec::VARIABLE, job.to_string())];
-    variables.extend(identity.map(to_entry));
+    variables.insert("COVEY_NODE".to_owned(), node.to_string());
+    variables.insert(JobSpec::VARIABLE.to_owned(), job.to_string());
     variables
 }
 
@@ -497,6 +604,7 @@ fn store_error_to_io(error: ContentError) -> io::Error {
     } else {
         ErrorKind::Other
     };
+
     io::Error::new(kind, error)
 }
 
@@ -504,6 +612,7 @@ fn store_error_to_io(error: ContentError) -> io::Error {
 /// as markers, so that these jobs still count as begun after another restart.
 fn recover_interrupted(parent: &Path, leftovers: &Leftovers) -> io::Result<BTreeSet<u64>> {
     let folders: Vec<PathBuf> = fs::read_dir(parent)?.flatten().map(|job| job.path()).collect();
+
     let mut jobs = BTreeSet::new();
     for folder in folders {
         let name = folder.file_name().and_then(OsStr::to_str);
@@ -514,6 +623,7 @@ fn recover_interrupted(parent: &Path, leftovers: &Leftovers) -> io::Result<BTree
             remove(&folder);
         }
     }
+
     Ok(jobs)
 }
 
@@ -530,22 +640,41 @@ fn undelivered_folders(end: &AttemptEnd) -> &'static [&'static str] {
 /// Sets aside what a job wrote to its subfolders `written`, and deletes its other files. The folder
 /// stays, and marks the job as begun until its end is reported (J3).
 fn clear_but_keep_marker(folder: &Path, job: u64, written: &[&str], leftovers: &Leftovers) {
-    let origin = LeftoverOrigin::Job(job);
-    let set_aside = |name: &&str| leftovers.set_aside(&folder.join(name), &origin).map(drop);
-    if let Err(error) = written.iter().try_for_each(set_aside).and_then(|()| clear_folder(folder))
+    if let Err(error) = set_aside_and_clear(folder, job, written, leftovers)
         && error.kind() != ErrorKind::NotFound
     {
         tracing::warn!(path = %folder.display(), %error, "cannot delete the files of a job");
     }
 }
 
+/// Clears the folder of a job, but only after all of its `written` subfolders have been set aside.
+fn set_aside_and_clear(
+    folder: &Path,
+    job: u64,
+    written: &[&str],
+    leftovers: &Leftovers,
+) -> io::Result<()> {
+    let origin = LeftoverOrigin::Job(job);
+    for name in written {
+        leftovers.set_aside(&folder.join(name), &origin)?;
+    }
+
+    clear_folder(folder)
+}
+
 /// Returns the path of a file relative to `folder`, if `error` reports that this file exists
 /// already.
 fn duplicate_file_name(error: &ContentFetchError, folder: &Path) -> Option<String> {
     let ContentFetchError::Store(ContentError::Io(error)) = error else { return None };
+    if error.kind() != ErrorKind::AlreadyExists {
+        return None;
+    }
+
+    // The path is known only from the message, which has the form `path: cause`.
     let text = error.to_string();
-    let (path, _) = text.rsplit_once(": ").filter(|_| error.kind() == ErrorKind::AlreadyExists)?;
-    Some(Path::new(path).strip_prefix(folder).ok()?.display().to_string())
+    let (path, _cause) = text.rsplit_once(": ")?;
+    let relative_path = Path::new(path).strip_prefix(folder).ok()?;
+    Some(relative_path.display().to_string())
 }
 
 /// Returns the end of an attempt with a result.
@@ -593,6 +722,7 @@ pub(crate) fn matches_fetch(patterns: &[glob::Pattern], path: &Path) -> bool {
         require_literal_separator: true,
         require_literal_leading_dot: true,
     };
+
     let name = path.to_string_lossy();
     patterns.iter().any(|pattern| pattern.matches_with(&name, OPTIONS))
 }
@@ -604,28 +734,35 @@ pub(crate) fn matches_fetch(patterns: &[glob::Pattern], path: &Path) -> bool {
 ///
 /// I/O errors; `InvalidInput` for an invalid pattern, and for one that leads out of `from`.
 fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool> {
-    let invalid = |text: &str| io::Error::new(ErrorKind::InvalidInput, text);
-    let parse = |pattern: &String| {
-        let pattern = JobSpec::relative_pattern(pattern);
-        let pattern = pattern.ok_or_else(|| invalid("a pattern leads out of its folder"))?;
-        glob::Pattern::new(&pattern).map_err(|error| invalid(error.msg))
-    };
-    let patterns = patterns.iter().map(parse).collect::<io::Result<Vec<_>>>()?;
+    let patterns =
+        patterns.iter().map(|pattern| parse_pattern(pattern)).collect::<io::Result<Vec<_>>>()?;
+
     let from = match Dir::open_ambient_dir(from, ambient_authority()) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(false),
         from => from?,
     };
+
     fs::create_dir_all(to)?;
     let to = Dir::open_ambient_dir(to, ambient_authority())?;
     move_below(&from, PathBuf::new(), &patterns, &to)
 }
 
+/// Parses a pattern of files to fetch, which has to stay within the working folder.
+fn parse_pattern(pattern: &str) -> io::Result<glob::Pattern> {
+    let Some(relative) = JobSpec::relative_pattern(pattern) else {
+        return Err(io::Error::new(ErrorKind::InvalidInput, "a pattern leads out of its folder"));
+    };
+
+    glob::Pattern::new(&relative)
+        .map_err(|error| io::Error::new(ErrorKind::InvalidInput, error.msg))
+}
+
 /// Moves the matching entries below the subfolder `start` of `from`; returns `false` if there are
 /// none.
 ///
-/// A process that has outlived its job can replace a subfolder by a link at any moment, so paths are
-/// resolved below the open folders. The walk is by hand, because `glob` also skips names that are not
-/// UTF-8.
+/// A process that has outlived its job can replace a subfolder by a link at any moment, so paths
+/// are resolved below the open folders. The walk is by hand, because `glob` also skips names that
+/// are not UTF-8.
 fn move_below(
     from: &Dir,
     start: PathBuf,
@@ -634,12 +771,14 @@ fn move_below(
 ) -> io::Result<bool> {
     let mut folders = vec![start];
     let mut has_moved = false;
+
     while let Some(folder) = folders.pop() {
         let entries = match from.read_dir(Path::new(".").join(&folder)) {
             // This is also the error for a link that leads outside.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => continue,
             entries => entries?.collect::<io::Result<Vec<_>>>()?,
         };
+
         for entry in entries {
             let path = folder.join(entry.file_name());
             if matches_fetch(patterns, &path) {
@@ -651,6 +790,7 @@ fn move_below(
             }
         }
     }
+
     Ok(has_moved)
 }
 
@@ -664,6 +804,7 @@ fn clear_folder(folder: &Path) -> io::Result<()> {
             fs::remove_file(entry.path())?;
         }
     }
+
     Ok(())
 }
 
@@ -674,6 +815,7 @@ fn remove(folder: &Path) {
     let result = folder::remove(&trash)
         .and_then(|()| fs::rename(folder, &trash))
         .and_then(|()| folder::remove(&trash));
+
     if let Err(error) = result
         && error.kind() != ErrorKind::NotFound
     {

@@ -1,7 +1,11 @@
-//! Input files of the jobs that this node submitted. They are protected from eviction until their
-//! jobs or workflows have ended, or their schedules are removed.
+//! Input files of the jobs that this node submitted.
+//!
+//! The content store evicts files when it is full. This task protects the inputs until their jobs
+//! or workflows have ended, or their schedules are removed. The open jobs are read from the Raft
+//! group, and from its overlay: the copy of the state in which the survivor of two nodes goes on
+//! working.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, time::Duration};
 
 use covey_cluster_logic::cluster_state::ClusterState;
 use covey_node_logic::Input;
@@ -27,21 +31,30 @@ pub(crate) async fn keep_inputs(
     let mut ticks = Ticks::new(CHECK_INTERVAL, &inputs);
     while ticks.next().await {
         // Without a current state, the open jobs are unknown.
-        let is_current = |group: &Arc<RaftGroup>| group.has_overlay() || !group.is_replaying();
-        let Some(group) = consensus.group().filter(is_current) else { continue };
+        let Some(group) = consensus.group() else { continue };
+        let is_current = group.has_overlay() || !group.is_replaying();
+        if !is_current {
+            continue;
+        }
+
         let mut needed_ids =
             BTreeSet::from_iter(group.read_tasks(|state| state.job_inputs(jobs.node())));
         if group.has_overlay() {
-            // An overlay has no workflows.
-            needed_ids.extend(group.read_local(|state| state.job_inputs(jobs.node())).0);
+            // An overlay has no workflows, so their inputs come from the local replica.
+            let (replicated_ids, _) = group.read_local(|state| state.job_inputs(jobs.node()));
+            needed_ids.extend(replicated_ids);
         }
         needed_ids.extend(fetch_peer_inputs(&jobs, &group).await);
+
         let mut needed_ids = Vec::from_iter(needed_ids);
         let update = jobs.content().run(move |store| {
             let kept_ids = store.owners()?.remove(OWNER).unwrap_or_default();
+
             // The inputs of a workflow step may still be on the node that ran the previous step.
-            let is_complete = |id| store.missing(id).is_ok_and(|missing| missing.is_empty());
-            needed_ids.retain(|id| kept_ids.contains(id) || is_complete(*id));
+            needed_ids.retain(|id| {
+                kept_ids.contains(id) || store.missing(*id).is_ok_and(|missing| missing.is_empty())
+            });
+
             if kept_ids == needed_ids {
                 Ok(())
             } else if needed_ids.is_empty() {
@@ -57,24 +70,32 @@ pub(crate) async fn keep_inputs(
 }
 
 /// Fetches the inputs of other members' schedules, which must run while their owners are absent.
-/// Returns the inputs that this node has. A laptop keeps them only as the partner of the voter.
+/// Returns the inputs that this node has.
 async fn fetch_peer_inputs(jobs: &Jobs, group: &RaftGroup) -> Vec<ContentId> {
     let membership = jobs.consensus.membership().borrow().clone();
     let Some((_, membership)) = membership else { return Vec::new() };
+
+    // A laptop, which does not vote, keeps these inputs only if it is the partner of the voter.
     let me = jobs.node();
-    if membership.partner(me).is_none() && !membership.electorate().contains(&me) {
+    let keeps_inputs = membership.partner(me).is_some() || membership.electorate().contains(&me);
+    if !keeps_inputs {
         return Vec::new();
     }
 
-    let inputs = group.read_tasks(ClusterState::schedule_inputs).into_iter();
-    let inputs: Vec<_> = inputs.filter(|(_, owner)| *owner != me).collect();
+    let inputs: Vec<_> = group
+        .read_tasks(ClusterState::schedule_inputs)
+        .into_iter()
+        .filter(|(_, owner)| *owner != me)
+        .collect();
     let ids = inputs.iter().map(|(files, _)| *files).collect();
     let mut local_ids = jobs.content().find(me, ids).await;
+
     for (files, owner) in inputs {
         let is_needed = membership.alive.contains(&owner) && !local_ids.contains(&files);
         if is_needed && jobs.content().fetch(files, &[owner]).await.is_ok() {
             local_ids.push(files);
         }
     }
+
     local_ids
 }

@@ -1,5 +1,9 @@
-//! Lease of a scheduled run (J4). The steward reassigns the run of a lost node only after
-//! [`Task::RUN_HOLD`]. By then the lease has expired, and the lost node has ended the program.
+//! Lease of a scheduled run, which keeps the run from being active on two nodes at once (J4).
+//!
+//! A node renews the lease by having the Raft group confirm that the run is still assigned to it.
+//! The steward, the member that assigns the jobs of a queue, reassigns the run of a lost node only
+//! after [`Task::RUN_HOLD`]. By then the lease has expired, and the lost node has ended the
+//! program.
 
 use std::time::Duration;
 
@@ -24,10 +28,12 @@ impl RunLease {
     /// Waits until `confirm` grants a lease.
     pub(super) async fn acquire<F: Future<Output = bool>>(confirm: impl Fn() -> F) -> Self {
         loop {
+            // The lease counts from before the request, so a late confirmation grants nothing.
             let lease = Self::now();
             if confirm().await && lease.age() < Task::RUN_LEASE {
                 return lease;
             }
+
             sleep(CHECK_INTERVAL).await;
         }
     }
@@ -39,6 +45,8 @@ impl RunLease {
                 sleep(RENEW_INTERVAL).await;
                 Self::acquire(&confirm).await
             };
+
+            // If both are ready, as after a sleep of the computer, the expiry wins.
             self = tokio::select! {
                 biased;
                 () = self.wait_for_expiry() => return,
@@ -57,6 +65,8 @@ impl RunLease {
         Self { at: Instant::now(), uptime: clock::uptime() }
     }
 
+    /// Returns the age by whichever clock has advanced more, so that a sleep of the computer
+    /// counts.
     fn age(self) -> Duration {
         self.at.elapsed().max(clock::uptime().saturating_sub(self.uptime))
     }

@@ -1,4 +1,9 @@
-//! Output of jobs, on any node: from the node that runs the job, or from the result.
+//! Reading the output of a job, from any node.
+//!
+//! While a job runs, its output goes to a spool on the job's node, which streams it to readers
+//! through tunnels. Once the job has ended, the output is part of its result, either inline or as
+//! stored files. A reader follows the job from one source to the next. Secrets in the output are
+//! encrypted (see `sealed`), and are masked or decrypted just before they reach the reader.
 
 use std::{collections::BTreeMap, mem, path::PathBuf, sync::Arc, time::Duration};
 
@@ -98,10 +103,21 @@ pub(crate) enum JobOutputError {
 /// Position of a reader in the output of one node.
 #[derive(Debug, Default)]
 struct OutputPosition {
+    /// Node whose spool was read; `None` before the first read.
     node: Option<NodeId>,
+    /// Offset in the spool in bytes, including the headers of the frames.
     offset: u64,
-    /// Bytes read so far of standard output and of standard error.
-    bytes_read: [usize; 2],
+    /// Bytes of standard output that were read so far.
+    stdout_read: usize,
+    /// Bytes of standard error that were read so far.
+    stderr_read: usize,
+}
+
+/// Secret that a reader has tried to decrypt.
+struct OpenedSecret {
+    envelope: Envelope,
+    /// `None` if this node cannot decrypt the envelope.
+    value: Option<Vec<u8>>,
 }
 
 /// Pause before the next request to a node that has not begun the job yet.
@@ -156,11 +172,13 @@ impl Jobs {
         let JobOutputRequest { job, offset, part } = request;
         let Some(spool) = self.spools.lock().get(&job).cloned() else { return };
         let offset = if part == OutputPart::End { spool.end().await } else { offset };
+
         let (mut reader, mut writer) = split(tunnel);
         let copy = async {
             spool.copy(offset, part == OutputPart::Whole, &mut writer).await?;
             writer.shutdown().await
         };
+
         tokio::select! {
             result = copy => if let Err(error) = result {
                 tracing::debug!(job, %error, "output of a job was not sent");
@@ -178,6 +196,7 @@ impl Jobs {
         form: OutputForm,
         sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
+        // The sender moves into the future, so that `unseal` sees the end of the frames.
         let (sender, frames) = mpsc::channel(1);
         let read = Box::pin(async move { self.read_sealed(job, part, &sender).await });
         let (read_result, unseal_result) = tokio::join!(read, self.unseal(job, form, frames, sink));
@@ -206,10 +225,16 @@ impl Jobs {
                             self.open_secret(job, envelope, &mut opened).await
                         }
                     };
-                    is_masked |= bytes.is_none();
-                    frame.bytes.extend_from_slice(bytes.as_deref().unwrap_or(b"***"));
+
+                    if let Some(bytes) = bytes {
+                        frame.bytes.extend_from_slice(&bytes);
+                    } else {
+                        is_masked = true;
+                        frame.bytes.extend_from_slice(b"***");
+                    }
                 }
             }
+
             if !frame.bytes.is_empty() && sink.send(frame).await.is_err() {
                 return Ok(());
             }
@@ -218,8 +243,9 @@ impl Jobs {
         let bytes = parser.finish();
         if !bytes.is_empty() {
             // Fails only if the reader has gone.
-            drop(sink.send(OutputFrame { stream: JobStream::Stdout, bytes }).await);
+            let _ = sink.send(OutputFrame { stream: JobStream::Stdout, bytes }).await;
         }
+
         if is_masked && form == OutputForm::Exact { Err(JobOutputError::Masked) } else { Ok(()) }
     }
 
@@ -228,20 +254,23 @@ impl Jobs {
         &self,
         job: u64,
         envelope: Envelope,
-        opened: &mut Vec<(Envelope, Option<Vec<u8>>)>,
+        opened: &mut Vec<OpenedSecret>,
     ) -> Option<Vec<u8>> {
-        if let Some((_, secret)) = opened.iter().find(|(known, _)| *known == envelope) {
-            return secret.clone();
+        if let Some(known) = opened.iter().find(|known| known.envelope == envelope) {
+            return known.value.clone();
         }
 
-        let request = self
-            .requests
-            .read(move |node| (node.open_envelope(&envelope, &sealed::marker(job)), envelope));
-        let (secret, envelope) = request.await.ok()?;
+        let request = self.requests.read(move |node| {
+            let value = node.open_envelope(&envelope, &sealed::marker(job));
+            OpenedSecret { envelope, value }
+        });
+        let secret = request.await.ok()?;
+
+        let value = secret.value.clone();
         if opened.len() < MAX_OPENED_SECRETS {
-            opened.push((envelope, secret.clone()));
+            opened.push(secret);
         }
-        secret
+        value
     }
 
     /// Sends a part of the output of a job to `sink`, as it is stored.
@@ -254,21 +283,29 @@ impl Jobs {
         let should_follow = part == OutputPart::Whole;
         let group = self.consensus.wait_for_group().await?;
         group.follow_tasks(&[job]).await?;
+
         let mut changes = group.follow(StatePart::Tasks);
         let mut position = OutputPosition::default();
+
         loop {
+            // Marked before the read, so that the wait below misses no change.
             changes.mark_unchanged();
             let (view, result) = group.read_tasks(|state| {
                 let result = state.tasks().get(job).and_then(Task::job_result).cloned();
                 (state.tasks().view(job, state.clock()), result)
             });
             let view = view.map_err(|error| ProposeError::Refused(error.into()))?;
+            // A job is assigned under the id of its node.
             let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
+
             let wait_result = match (view.state, node) {
                 (TaskPhase::Running, Some(node)) => {
-                    if self.read_at(node, job, part, &mut position, sink).await || !should_follow {
+                    let is_complete = self.read_at(node, job, part, &mut position, sink).await;
+                    if is_complete || !should_follow {
                         return Ok(());
                     }
+
+                    // The program begins without a change of the state, so the node is polled.
                     timeout(RETRY_INTERVAL, changes.changed()).await.unwrap_or(Ok(()))
                 }
                 (TaskPhase::Queued, _) if should_follow => changes.changed().await,
@@ -277,12 +314,11 @@ impl Jobs {
                     TaskPhase::Done | TaskPhase::Failed | TaskPhase::Expired | TaskPhase::Cancelled,
                     _,
                 ) => {
-                    return match result {
-                        Some(result) => self.read_result(&result, part, &position, sink).await,
-                        None => Ok(()),
-                    };
+                    let Some(result) = result else { return Ok(()) };
+                    return self.read_result(&result, part, &position, sink).await;
                 }
             };
+
             if wait_result.is_err() {
                 return Err(ProposeError::NoLeader.into());
             }
@@ -299,11 +335,14 @@ impl Jobs {
         position: &mut OutputPosition,
         sink: &mpsc::Sender<OutputFrame>,
     ) -> bool {
+        // An attempt on another node has output of its own, which is read from the start.
         if position.node != Some(node) {
             *position = OutputPosition { node: Some(node), ..OutputPosition::default() };
         }
+
         let request = JobOutputRequest { job, offset: position.offset, part };
         let Some(mut tunnel) = self.open(node, request).await else { return false };
+
         loop {
             match OutputFrame::read(&mut tunnel).await {
                 Ok(Some(frame)) => {
@@ -318,12 +357,14 @@ impl Jobs {
         }
     }
 
+    /// Opens a tunnel to the spool of a job on `node`, which may be this node.
     async fn open(&self, node: NodeId, request: JobOutputRequest) -> Option<Tunnel> {
         if node == self.node() {
             let (client, server) = duplex(BUFFER_SIZE);
             self.tasks.spawn(self.clone().serve(request, Box::new(server)));
             return Some(Box::new(client));
         }
+
         tunnel::open(&self.net, node, &request).await.ok()
     }
 
@@ -336,7 +377,9 @@ impl Jobs {
         sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
         let is_same_node = position.node == Some(result.node);
-        let [stdout_skip, stderr_skip] = if is_same_node { position.bytes_read } else { [0; 2] };
+        let (stdout_skip, stderr_skip) =
+            if is_same_node { (position.stdout_read, position.stderr_read) } else { (0, 0) };
+
         if let Some(out) = result.out {
             let role = self.requests.read(|node| node.role_of(node.id())).await;
             if matches!(role, Ok(Some(Role::Observer))) {
@@ -349,9 +392,11 @@ impl Jobs {
             } else {
                 self.content.fetch(out, &[result.node]).await?;
             }
+
             self.read_stored(out, part, JobStream::Stdout, stdout_skip, sink).await?;
             return self.read_stored(out, part, JobStream::Stderr, stderr_skip, sink).await;
         }
+
         for (stream, output, skip) in [
             (JobStream::Stdout, &result.stdout, stdout_skip),
             (JobStream::Stderr, &result.stderr, stderr_skip),
@@ -359,9 +404,10 @@ impl Jobs {
             let bytes = output.as_bytes().get(skip..).unwrap_or_default().to_vec();
             if !bytes.is_empty() {
                 // Fails only if the reader has gone.
-                drop(sink.send(OutputFrame { stream, bytes }).await);
+                let _ = sink.send(OutputFrame { stream, bytes }).await;
             }
         }
+
         Ok(())
     }
 
@@ -374,22 +420,31 @@ impl Jobs {
         mut skip: usize,
         sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
-        let chunks = self.content.run(move |store| store.file_chunks(out, stream.name().as_ref()));
-        let chunks = chunks.await.map_err(ContentFetchError::from)?;
-        let chunks = if part == OutputPart::End { last_chunks(&chunks) } else { &chunks };
+        let all_chunks = self
+            .content
+            .run(move |store| store.file_chunks(out, stream.name().as_ref()))
+            .await
+            .map_err(ContentFetchError::from)?;
+        let chunks = if part == OutputPart::End { last_chunks(&all_chunks) } else { &all_chunks };
+
         for chunk in chunks.iter().cloned() {
             let bytes = match chunk {
-                FileChunk::Inline(bytes) => Ok(Some(bytes)),
-                FileChunk::Object(id) => self.content.run(move |store| store.object(&id)).await,
+                FileChunk::Inline(bytes) => bytes,
+                FileChunk::Object(id) => self
+                    .content
+                    .run(move |store| store.object(&id))
+                    .await
+                    .map_err(ContentFetchError::from)?
+                    .ok_or(ContentFetchError::NoHolder(out))?,
             };
-            let bytes = bytes.map_err(ContentFetchError::from)?;
-            let bytes = bytes.ok_or(ContentFetchError::NoHolder(out))?;
+
             let rest = bytes.get(skip..).unwrap_or_default().to_vec();
             skip = skip.saturating_sub(bytes.len());
             if !rest.is_empty() && sink.send(OutputFrame { stream, bytes: rest }).await.is_err() {
                 break;
             }
         }
+
         Ok(())
     }
 }
@@ -399,10 +454,12 @@ fn missing_end_objects(
     store: &ContentStore,
     files: ContentId,
 ) -> Result<Vec<ObjectId>, ContentError> {
+    // The pages of the tree list the chunks, so they have to be fetched first.
     let mut missing = store.missing_pages(files)?;
     if !missing.is_empty() {
         return Ok(missing);
     }
+
     for stream in [JobStream::Stdout, JobStream::Stderr] {
         for chunk in last_chunks(&store.file_chunks(files, stream.name().as_ref())?) {
             if let FileChunk::Object(id) = chunk
@@ -412,6 +469,7 @@ fn missing_end_objects(
             }
         }
     }
+
     Ok(missing)
 }
 
@@ -423,11 +481,11 @@ impl OutputPosition {
     fn add(&mut self, frame: &OutputFrame) {
         let length = frame.bytes.len();
         self.offset += OutputFrame::HEAD_LEN + length as u64;
-        let [stdout, stderr] = &mut self.bytes_read;
-        *match frame.stream {
-            JobStream::Stdout => stdout,
-            JobStream::Stderr => stderr,
-        } += length;
+
+        match frame.stream {
+            JobStream::Stdout => self.stdout_read += length,
+            JobStream::Stderr => self.stderr_read += length,
+        }
     }
 }
 

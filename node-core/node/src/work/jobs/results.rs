@@ -1,4 +1,8 @@
 //! Files in the results of jobs.
+//!
+//! A result in the cluster state holds only the ids of its files. The files themselves are in
+//! content stores, which may have evicted them. This module finds the jobs to which that has
+//! happened.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,40 +32,52 @@ impl Jobs {
     pub(crate) async fn without_files(&self, jobs: Vec<u64>) -> BTreeSet<u64> {
         let Some(group) = self.consensus.group() else { return BTreeSet::new() };
         let mut files = group.read_tasks(|state| result_files(state, jobs));
+
         let ids: BTreeSet<ContentId> = files.iter().map(|file| file.id).collect();
         let local_ids = self.find(self.node(), ids).await;
         files.retain(|file| !local_ids.contains(&file.id));
+
+        // Other nodes are asked only for the files that this node lacks.
         let mut ids_by_node = BTreeMap::<NodeId, BTreeSet<ContentId>>::new();
         for ResultFiles { id, nodes, .. } in &files {
             for node in nodes.iter().filter(|node| **node != self.node()) {
                 ids_by_node.entry(*node).or_default().insert(*id);
             }
         }
-        let requests = stream::iter(ids_by_node).map(|(node, ids)| self.find(node, ids));
-        let remote_ids: Vec<BTreeSet<ContentId>> =
-            requests.buffer_unordered(MAX_CONCURRENT_REQUESTS).collect().await;
+
+        let remote_ids: Vec<BTreeSet<ContentId>> = stream::iter(ids_by_node)
+            .map(|(node, ids)| self.find(node, ids))
+            .buffer_unordered(MAX_CONCURRENT_REQUESTS)
+            .collect()
+            .await;
+
         files.retain(|file| !remote_ids.iter().any(|ids| ids.contains(&file.id)));
         files.into_iter().map(|file| file.job).collect()
     }
 
-    /// Returns those of `ids` that `node` has.
+    /// Returns the subset of `ids` that `node` has.
     async fn find(&self, node: NodeId, ids: BTreeSet<ContentId>) -> BTreeSet<ContentId> {
         let ids: Vec<ContentId> = ids.into_iter().collect();
+
         let mut present_ids = BTreeSet::new();
-        for ids in ids.chunks(BATCH_SIZE) {
-            present_ids.extend(self.content().find(node, ids.to_vec()).await);
+        for batch in ids.chunks(BATCH_SIZE) {
+            present_ids.extend(self.content().find(node, batch.to_vec()).await);
         }
+
         present_ids
     }
 }
 
+/// Lists the stored output and the fetched files of the jobs that have a result.
 fn result_files(state: &ClusterState, jobs: Vec<u64>) -> Vec<ResultFiles> {
     let mut files = Vec::new();
     for job in jobs.into_iter().filter_map(|job| state.tasks().job(job, state.clock())) {
         let Some(result) = job.result else { continue };
+
         let nodes = [result.node, job.by];
         let ids = result.out.into_iter().chain(result.fetched);
         files.extend(ids.map(|id| ResultFiles { job: job.job, id, nodes }));
     }
+
     files
 }

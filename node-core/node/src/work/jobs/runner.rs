@@ -1,4 +1,8 @@
 //! Reconciles the jobs of this node with the cluster state.
+//!
+//! The steward of a queue, the member that is chosen to assign its jobs, writes each assignment to
+//! the cluster state. The runner follows that state: it starts the jobs that are assigned to this
+//! node, stops the jobs that no longer are, and proposes each result to the Raft group.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,6 +38,7 @@ pub(crate) struct JobRunner {
     execution: JobExecution,
     stewardship: Stewardship,
     jobs: BTreeMap<u64, AssignedJob>,
+    /// Attempts in progress. Each yields the id of its job, and its end.
     running: JoinSet<(u64, AttemptEnd)>,
     /// Jobs that had begun before the node's last shutdown, and whose ends were not reported.
     interrupted: BTreeSet<u64>,
@@ -71,6 +76,7 @@ impl JobRunner {
     ) -> Self {
         let (results, receiver) = mpsc::channel(RESULT_CAPACITY);
         let proposer = Task::spawn(propose_results(consensus, receiver, REPORT_INTERVAL));
+
         Self {
             name,
             execution,
@@ -90,6 +96,7 @@ impl JobRunner {
             if needs_reconcile {
                 self.reconcile().await;
             }
+
             needs_reconcile = tokio::select! {
                 is_running = self.stewardship.changed() => {
                     if !is_running {
@@ -110,27 +117,34 @@ impl JobRunner {
     async fn reconcile(&mut self) {
         // Without a current cluster state, running jobs continue, and no job begins (J3).
         let Some(assigned) = self.assigned_jobs() else { return };
+
+        // Leaving the phase `Running` drops its sender, which stops the job.
         for (id, job) in &mut self.jobs {
             if !assigned.contains_key(id) && matches!(job.phase, JobPhase::Running { .. }) {
                 job.phase = JobPhase::Stopping;
             }
         }
-        let is_over = |id: &u64, job: &mut AssignedJob| {
+
+        // A job that is stopping stays listed until `on_end` has seen its end.
+        let finished = self.jobs.extract_if(.., |id, job| {
             !assigned.contains_key(id) && !matches!(job.phase, JobPhase::Stopping)
-        };
-        for (id, _) in self.jobs.extract_if(.., is_over) {
+        });
+        for (id, _) in finished {
             self.execution.forget(id);
         }
         self.forget_interrupted();
+
         for (id, attempt) in assigned {
             let Some(job) = self.jobs.get_mut(&id) else {
                 self.start(id, attempt);
                 continue;
             };
+
             // A different attempt means that the steward has assigned the job to this node again.
             if job.attempt == attempt {
                 continue;
             }
+
             match &job.phase {
                 // The job continues, or starts again once it has ended.
                 JobPhase::Running { .. } | JobPhase::Stopping => job.attempt = attempt,
@@ -154,15 +168,11 @@ impl JobRunner {
         if self.interrupted.is_empty() {
             return;
         }
-        let is_over = |state: &ClusterState, id: u64| match state.tasks().get(id) {
-            Some(task) => task.is_over(),
-            // The task was evicted, unless this node's state is too old to contain it yet.
-            None => state.tasks().was_accepted(id),
-        };
-        let find_finished = |state: &ClusterState| -> Vec<u64> {
-            self.interrupted.iter().copied().filter(|id| is_over(state, *id)).collect()
-        };
-        for id in self.stewardship.read_local(find_finished).unwrap_or_default() {
+
+        let finished = self.stewardship.read_local(|state| {
+            self.interrupted.iter().copied().filter(|id| is_over(state, *id)).collect::<Vec<u64>>()
+        });
+        for id in finished.unwrap_or_default() {
             self.interrupted.remove(&id);
             self.execution.forget(id);
         }
@@ -170,37 +180,50 @@ impl JobRunner {
 
     /// Returns the jobs of this node with their attempts; `None` without a Raft group.
     fn assigned_jobs(&self) -> Option<BTreeMap<u64, u32>> {
-        let read_assigned = |state: &ClusterState| {
+        self.stewardship.read_local(|state| {
             let tasks = state.tasks();
-            let queues = tasks.open_queues().filter(|(queue, _)| queue.is_job());
-            let running = queues.flat_map(|(_, jobs)| jobs.running());
-            let attempt = |id| {
-                let task = tasks.get(id).filter(|task| task.is_assigned_to(&self.name))?;
-                Some((id, task.attempt))
-            };
-            // Also checks the jobs that the runner knows: one that waits for its next attempt on
-            // this node is not listed as running.
-            running.chain(self.jobs.keys().copied()).filter_map(attempt).collect()
-        };
-        self.stewardship.read_local(read_assigned)
+            let running = tasks
+                .open_queues()
+                .filter(|(queue, _)| queue.is_job())
+                .flat_map(|(_, jobs)| jobs.running());
+
+            // The jobs that the runner knows are checked too, because a job that waits for its next
+            // attempt on this node is not listed as running.
+            let mut assigned = BTreeMap::new();
+            for id in running.chain(self.jobs.keys().copied()) {
+                if let Some(task) = tasks.get(id)
+                    && task.is_assigned_to(&self.name)
+                {
+                    assigned.insert(id, task.attempt);
+                }
+            }
+
+            assigned
+        })
     }
 
+    /// Starts an attempt. An interrupted job is reported as lost instead of being run again (J3).
     fn start(&mut self, id: u64, attempt: u32) {
         let Some(group) = self.stewardship.group() else { return };
         let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else { return };
+
+        // The program of a withheld job must not begin before a majority is back.
         if group.withholds(id) && !self.interrupted.contains(&id) {
             return;
         }
+
         let (stop, stopped) = oneshot::channel();
         let execution = self.execution.clone();
         let is_interrupted = self.interrupted.remove(&id);
         self.running.spawn(async move {
             if is_interrupted {
+                tracing::info!(job = id, "job was interrupted by a restart");
                 let reason = "its computer was restarted".to_owned();
                 return (id, AttemptEnd::Lost { reason });
             }
             (id, execution.run(id, &task, stopped).await)
         });
+
         self.jobs.insert(id, AssignedJob { attempt, phase: JobPhase::Running { _stop: stop } });
     }
 
@@ -213,6 +236,7 @@ impl JobRunner {
             self.execution.forget(id);
             return true;
         }
+
         job.phase = JobPhase::Ended(end.clone());
         let attempt = job.attempt;
         self.report(id, attempt, end).await;
@@ -222,6 +246,15 @@ impl JobRunner {
     async fn report(&self, task: u64, attempt: u32, end: AttemptEnd) {
         let settlement = Settlement { task, attempt, agent: self.name.clone(), end: end.bounded() };
         // The channel is closed when the node stops.
-        drop(self.results.send(settlement).await);
+        let _ = self.results.send(settlement).await;
+    }
+}
+
+/// Whether a job has ended, according to the cluster state.
+fn is_over(state: &ClusterState, id: u64) -> bool {
+    match state.tasks().get(id) {
+        Some(task) => task.is_over(),
+        // The task was evicted, unless this node's state is too old to contain it yet.
+        None => state.tasks().was_accepted(id),
     }
 }

@@ -41,11 +41,11 @@ pub(super) fn marker(job: u64) -> Vec<u8> {
 
 /// Returns the bytes that stand for `secret` in the stored output of `job`.
 pub(super) fn seal(job: &JobIdentity, secret: &SecretValue) -> io::Result<Vec<u8>> {
-    let random = || entropy::bytes().map_err(io::Error::other);
+    let randomness =
+        [entropy::bytes().map_err(io::Error::other)?, entropy::bytes().map_err(io::Error::other)?];
     let marker = marker(job.id);
-    let envelope =
-        Envelope::seal([random()?, random()?], job.submitter, &marker, secret.reveal().as_bytes());
-    let envelope = envelope.ok_or_else(|| io::Error::other("the submitter has no valid key"))?;
+    let envelope = Envelope::seal(randomness, job.submitter, &marker, secret.reveal().as_bytes())
+        .ok_or_else(|| io::Error::other("the submitter has no valid key"))?;
 
     let encoded = BASE64_STANDARD.encode(wire::to_bytes(&envelope).map_err(io::Error::other)?);
     Ok([marker, encoded.into_bytes(), vec![0]].concat())
@@ -73,14 +73,16 @@ impl SegmentParser {
             segments.push(OutputSegment::Plain(plain.to_vec()));
             rest = marked;
 
+            // An incomplete marker or envelope is held back until more bytes arrive.
             let Some(body) = marked.strip_prefix(self.marker.as_slice()) else { break };
             let end = memchr(0, body);
             if end.is_none() && body.len() < MAX_SEALED_LEN {
                 break;
             }
 
-            if let Some((envelope, tail)) =
-                end.and_then(|end| Some((decode(body.get(..end)?)?, body.get(end + 1..)?)))
+            if let Some(end) = end
+                && let Some(envelope) = body.get(..end).and_then(decode)
+                && let Some(tail) = body.get(end + 1..)
             {
                 segments.push(OutputSegment::Secret(envelope));
                 rest = tail;
@@ -102,17 +104,25 @@ impl SegmentParser {
 
     /// Returns the number of bytes before the first marker, or before an incomplete one at the end.
     fn plain_len(&self, bytes: &[u8]) -> usize {
-        memmem::find(bytes, &self.marker).unwrap_or_else(|| {
-            let mut starts = bytes.len().saturating_sub(self.marker.len())..bytes.len();
-            starts
-                .find(|start| self.marker.starts_with(bytes.split_at(*start).1))
-                .unwrap_or(bytes.len())
-        })
+        if let Some(start) = memmem::find(bytes, &self.marker) {
+            return start;
+        }
+
+        let earliest_start = bytes.len().saturating_sub(self.marker.len());
+        for start in earliest_start..bytes.len() {
+            let (_, suffix) = bytes.split_at(start);
+            if self.marker.starts_with(suffix) {
+                return start;
+            }
+        }
+
+        bytes.len()
     }
 }
 
 fn decode(encoded: &[u8]) -> Option<Envelope> {
-    wire::from_bytes(&BASE64_STANDARD.decode(encoded).ok()?).ok()
+    let bytes = BASE64_STANDARD.decode(encoded).ok()?;
+    wire::from_bytes(&bytes).ok()
 }
 
 #[cfg(test)]

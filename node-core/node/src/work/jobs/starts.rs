@@ -37,10 +37,12 @@ impl StartLog {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
             result => result?,
         };
+
         let mut starts = JobStarts::default();
         for count in bytes.chunks(RECORD_LEN).filter_map(decode) {
             starts.insert(count);
         }
+
         Ok(Self(Arc::new(Mutex::new(StartFile { path, starts, appends_left: 0 }))))
     }
 
@@ -51,8 +53,10 @@ impl StartLog {
         terms: &JobTerms,
     ) -> io::Result<Option<StartCount>> {
         let mut file = self.0.lock();
-        let count = file.starts.next_count(submitter, terms);
-        count.map(|count| file.write(count).map(|()| count)).transpose()
+        let Some(count) = file.starts.next_count(submitter, terms) else { return Ok(None) };
+
+        file.write(count)?;
+        Ok(Some(count))
     }
 
     /// Takes back a start whose program did not begin.
@@ -66,18 +70,29 @@ impl StartLog {
 impl StartFile {
     /// Stores a count; after an error, the count is unchanged.
     fn write(&mut self, count: StartCount) -> io::Result<()> {
+        // A failed write may leave a partial count. `appends_left` then stays 0, so that the next
+        // write replaces the file.
         let appends_left = std::mem::take(&mut self.appends_left);
         if appends_left == 0 {
-            let bytes: Vec<u8> = self.starts.counts().chain([count]).flat_map(encode).collect();
-            let mut file = NamedTempFile::new_in(self.path.parent().unwrap_or(Path::new(".")))?;
-            file.write_all(&bytes)?;
-            file.as_file().sync_all()?;
-            file.persist(&self.path)?;
+            self.rewrite(count)?;
+            self.appends_left = JobStarts::CAPACITY;
         } else {
             OpenOptions::new().append(true).open(&self.path)?.write_all(&encode(count))?;
+            self.appends_left = appends_left - 1;
         }
-        self.appends_left = appends_left.checked_sub(1).unwrap_or(JobStarts::CAPACITY);
+
         self.starts.insert(count);
+        Ok(())
+    }
+
+    /// Atomically replaces the file with the valid counts, followed by `count`.
+    fn rewrite(&self, count: StartCount) -> io::Result<()> {
+        let bytes: Vec<u8> = self.starts.counts().chain([count]).flat_map(encode).collect();
+
+        let mut file = NamedTempFile::new_in(self.path.parent().unwrap_or(Path::new(".")))?;
+        file.write_all(&bytes)?;
+        file.as_file().sync_all()?;
+        file.persist(&self.path)?;
         Ok(())
     }
 }
@@ -94,6 +109,7 @@ fn decode(bytes: &[u8]) -> Option<StartCount> {
     let (submitter, rest) = bytes.split_first_chunk::<32>()?;
     let (at, rest) = rest.split_first_chunk::<8>()?;
     let (nonce, rest) = rest.split_first_chunk::<8>()?;
+
     let job = (Wall(u64::from_be_bytes(*at)), u64::from_be_bytes(*nonce));
     let starts = u32::from_be_bytes(*rest.first_chunk::<4>()?);
     Some(StartCount { submitter: NodeId(*submitter), job, starts })

@@ -1,9 +1,9 @@
 //! Cancellation of whole maps.
 //!
-//! The cluster state shows only cancelled jobs, after which their map continues. The cancellation
-//! of a map is therefore sent to the node that submits its jobs.
+//! The cluster state knows only single jobs. If these were merely cancelled, the map would go on to
+//! submit further jobs. The cancellation of a map is therefore sent to the node that submits them.
 
-use std::{io, time::Duration};
+use std::time::Duration;
 
 use covey_types::certificate::Role;
 use serde::{Deserialize, Serialize};
@@ -36,7 +36,8 @@ pub(super) fn serve(base: &Base, maps: Maps) {
         let maps = maps.clone();
         async move {
             maps.halt_local(request.id).await;
-            drop(tunnel::write(&mut tunnel, &true).await);
+            // If the response is lost, the requester reports the cancellation as unconfirmed.
+            let _ = tunnel::write(&mut tunnel, &true).await;
         }
     });
 }
@@ -44,24 +45,27 @@ pub(super) fn serve(base: &Base, maps: Maps) {
 impl Maps {
     /// Stops the submission of further jobs of a map. The caller cancels the open jobs.
     pub(crate) async fn halt(&self, id: u64) -> Result<(), MapError> {
-        let submitter = self.read(|maps| Some(maps.get(&id)?.pending_submitter()))?;
-        let submitter = submitter.ok_or(MapError::Unknown)?;
-        let Some(submitter) = submitter.filter(|node| *node != self.node) else {
+        let pending_submitter =
+            self.read(|maps| Some(maps.get(&id)?.pending_submitter()))?.ok_or(MapError::Unknown)?;
+        let Some(submitter) = pending_submitter.filter(|node| *node != self.node) else {
             self.halt_local(id).await;
             return Ok(());
         };
+
         let exchange = async {
             let mut tunnel = tunnel::open(&self.net, submitter, &MapCancellation { id }).await?;
             tunnel::read::<bool>(&mut tunnel).await
         };
-        let response = timeout(CANCELLATION_TIMEOUT, exchange).await;
-        let is_confirmed = response.ok().and_then(io::Result::ok) == Some(true);
-        is_confirmed.then_some(()).ok_or(MapError::Unconfirmed)
+        match timeout(CANCELLATION_TIMEOUT, exchange).await {
+            Ok(Ok(true)) => Ok(()),
+            _ => Err(MapError::Unconfirmed),
+        }
     }
 
     /// Returns the cancellation flag for a new runner of the map `id`.
     pub(super) fn watch_cancellation(&self, id: u64) -> watch::Receiver<bool> {
         let mut cancellations = self.cancellations.lock();
+        // The flags of runners that have ended are removed on this occasion.
         cancellations.retain(|_, flag| !flag.is_closed());
 
         let is_cancelled = self.records.lock().get(&id).is_some_and(|record| record.is_cancelled);
@@ -76,6 +80,7 @@ impl Maps {
         if let Some(flag) = self.cancellations.lock().get(&id) {
             flag.send_replace(true);
         }
+
         has_record
     }
 

@@ -1,4 +1,8 @@
 //! Sent files and results of the maps of `covey map --detach`.
+//!
+//! The client of a detached map puts the files of all jobs into the content store, and exits. This
+//! node keeps the files while the map is open. A client may come back later to wait for the
+//! results.
 
 use std::{collections::BTreeSet, io};
 
@@ -20,8 +24,10 @@ pub(crate) enum JobOutcome {
 impl Maps {
     /// Returns the number of jobs of a detached map of this node.
     pub(crate) fn detached_size(&self, id: u64) -> Result<usize, MapError> {
-        let record = self.record(id).filter(|record| record.plan.prepared.is_some());
-        record.map(|record| record.plan.size()).ok_or(MapError::NotDetached)
+        match self.record(id) {
+            Some(record) if record.plan.prepared.is_some() => Ok(record.plan.size()),
+            _ => Err(MapError::NotDetached),
+        }
     }
 
     /// Waits for the end of the job at `index` of a detached map.
@@ -38,38 +44,38 @@ impl Maps {
             return Ok(JobOutcome::Missing(outcome.note.unwrap_or_default()));
         };
 
+        // While the log is replayed, the local state may lack the job. The empty read waits for it.
         let group = self.consensus.wait_for_group().await?;
         if group.is_replaying() && !group.has_overlay() {
             group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await?;
         }
 
-        // In another cluster, the number belongs to another job.
+        // If this node has joined another cluster, the number may belong to another job.
         let view = group.read_tasks(|state| state.tasks().job(job, state.clock()));
-        Ok(
-            match view
-                .filter(|view| view.spec.command == spec.command && view.spec.fetch == spec.fetch)
-            {
-                Some(view) => JobOutcome::Ended(Box::new(view)),
-                None => JobOutcome::Missing(format!(
-                    "the cluster no longer has the result of job {job}"
-                )),
-            },
-        )
+        if let Some(view) = view
+            && view.spec.command == spec.command
+            && view.spec.fetch == spec.fetch
+        {
+            return Ok(JobOutcome::Ended(Box::new(view)));
+        }
+
+        Ok(JobOutcome::Missing(format!("the cluster no longer has the result of job {job}")))
     }
 
+    /// Waits until the record has an outcome for `index`; `None` if there is no such map or job.
     async fn wait_for_outcome(&self, id: u64, index: usize) -> Option<(JobSpec, MapItemView)> {
         let mut progress = self.progress.subscribe();
         loop {
+            // The block releases the lock before the wait.
             {
                 let records = self.records.lock();
                 let record = records.get(&id)?;
                 if let Some(outcome) = record.outcomes.get(index)? {
-                    return Some((
-                        record.plan.prepared_jobs().get(index)?.clone(),
-                        outcome.clone(),
-                    ));
+                    let spec = record.plan.prepared_jobs().get(index)?;
+                    return Some((spec.clone(), outcome.clone()));
                 }
             }
+
             progress.changed().await.ok()?;
         }
     }
@@ -85,6 +91,7 @@ impl Maps {
         if files.is_empty() {
             return store.release(&owner).map_err(io::Error::other);
         }
+
         store.keep(&owner, &Vec::from_iter(files)).map_err(io::Error::other)
     }
 
@@ -92,6 +99,7 @@ impl Maps {
     pub(super) async fn check_files(&self, plan: &MapPlan) -> Result<(), MapError> {
         let files: BTreeSet<_> = plan.prepared_jobs().iter().flat_map(JobSpec::files).collect();
         let count = files.len();
+
         let present_files = self.jobs.content().find(self.node, Vec::from_iter(files)).await;
         if present_files.len() == count { Ok(()) } else { Err(MapError::FilesEvicted) }
     }

@@ -44,6 +44,7 @@ struct JobDownload {
     downloads: Downloads,
     job: u64,
     has_succeeded: bool,
+    /// Staged entries that must not be delivered.
     refused: RefusedFiles,
     /// Messages about the files that were left out, or written under another name.
     conflicts: Vec<String>,
@@ -57,17 +58,20 @@ impl FetchPattern {
     /// The pattern is invalid, or leads out of the folder of the job.
     pub fn new(pattern: &str, folder: &Path) -> Result<Self, JobSetupError> {
         let usage_error = |reason: &str| JobSetupError(format!("cannot fetch {pattern}: {reason}"));
-        let outside_error = || usage_error("only files in the folder of the job are fetched");
-        let pattern = JobSpec::relative_pattern(pattern).ok_or_else(outside_error)?;
-        Pattern::new(&pattern).map_err(|error| usage_error(error.msg))?;
-        Ok(Self { pattern, folder: folder.to_owned() })
+
+        let Some(relative) = JobSpec::relative_pattern(pattern) else {
+            return Err(usage_error("only files in the folder of the job are fetched"));
+        };
+        Pattern::new(&relative).map_err(|error| usage_error(error.msg))?;
+
+        Ok(Self { pattern: relative, folder: folder.to_owned() })
     }
 
     /// Returns `true` if the first component of the pattern matches `name`, an entry of the job's
     /// folder.
     fn begins_with(&self, name: &str) -> bool {
         let first_component = self.pattern.split('/').next().unwrap_or_default();
-        Pattern::new(first_component).is_ok_and(|first_component| first_component.matches(name))
+        Pattern::new(first_component).is_ok_and(|pattern| pattern.matches(name))
     }
 }
 
@@ -99,11 +103,13 @@ impl Downloads {
         folder: &Path,
         patterns: &[FetchPattern],
     ) -> io::Result<Vec<String>> {
-        let downloads = self.clone();
-        let has_succeeded = exit.is_success();
-        let refused = screen(staging_folder, patterns)?;
-        let download =
-            JobDownload { downloads, job, has_succeeded, refused, conflicts: Vec::new() };
+        let download = JobDownload {
+            downloads: self.clone(),
+            job,
+            has_succeeded: exit.is_success(),
+            refused: screen(staging_folder, patterns)?,
+            conflicts: Vec::new(),
+        };
         download.move_all(staging_folder, folder, patterns)
     }
 }
@@ -125,6 +131,7 @@ impl JobDownload {
                 self.move_entry(&entry.path(), &folder.join(name))?;
             }
         }
+
         ignore_unsupported(covey_os::folder::sync(folder))?;
         Ok(self.conflicts)
     }
@@ -133,7 +140,7 @@ impl JobDownload {
     /// job may have returned one that points outside the folder.
     fn move_entry(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         if let Some(reason) = self.refused.get(from) {
-            // A job may return a link that it was sent.
+            // A job may return a link that it was sent, which is no conflict worth reporting.
             if !is_same(from, to) {
                 let message =
                     format!("{} of job {} is left out, as {reason}", to.display(), self.job);
@@ -141,11 +148,13 @@ impl JobDownload {
             }
             return Ok(());
         }
+
         let new = from.symlink_metadata()?;
         let old = match to.symlink_metadata() {
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             old => Some(old?),
         };
+
         if let Some(old) = &old
             && let Some(reason) = self.reason_to_keep(to, old, &new)
             && !is_same(from, to)
@@ -159,39 +168,60 @@ impl JobDownload {
             ));
             return self.move_entry(from, &alternative_path);
         }
+
+        if new.is_dir() {
+            self.move_contents(from, to)?;
+            // A folder that was there before keeps its permissions.
+            if old.is_none() {
+                fs::set_permissions(to, new.permissions())?;
+            }
+            return Ok(());
+        }
+
         if new.is_file() {
             // Without the sync, a power cut could leave an empty file under the final name.
             let file = File::options().read(true).write(cfg!(windows)).open(from);
             ignore_unsupported(file.and_then(|file| file.sync_all()))?;
         }
-        if !new.is_dir() {
-            self.downloads.written_paths.lock().insert(to.to_owned());
-            return fs::rename(from, to);
-        }
+
+        self.downloads.written_paths.lock().insert(to.to_owned());
+        fs::rename(from, to)
+    }
+
+    /// Moves the entries of the staged folder `from` into `to`, which is created if necessary.
+    fn move_contents(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         fs::create_dir_all(to)?;
         // Make the staged folder writable, or its entries cannot be moved out.
         #[cfg(unix)]
         fs::set_permissions(from, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
+
         for entry in fs::read_dir(from)?.collect::<io::Result<Vec<_>>>()? {
             self.move_entry(&entry.path(), &to.join(entry.file_name()))?;
         }
-        ignore_unsupported(covey_os::folder::sync(to))?;
-        if old.is_none() { fs::set_permissions(to, new.permissions()) } else { Ok(()) }
+
+        ignore_unsupported(covey_os::folder::sync(to))
     }
 
     /// Returns the reason why the existing entry `old` at `path` must not be replaced by `new`;
     /// `None` if it may be.
     fn reason_to_keep(&self, path: &Path, old: &Metadata, new: &Metadata) -> Option<&'static str> {
+        // Two folders are merged, entry by entry.
+        if old.is_dir() && new.is_dir() {
+            return None;
+        }
+
         if old.is_dir() || new.is_dir() {
-            (old.is_dir() != new.is_dir()).then_some("only one of the two is a folder")
+            Some("only one of the two is a folder")
         } else if self.downloads.written_paths.lock().contains(path) {
             Some("an earlier job wrote it")
         } else if self.downloads.started_at.is_none() {
             Some("it was there before")
         } else if changed_at(old) > self.downloads.started_at {
             Some("it has changed meanwhile")
+        } else if !self.has_succeeded {
+            Some("the job failed")
         } else {
-            (!self.has_succeeded).then_some("the job failed")
+            None
         }
     }
 }
@@ -201,22 +231,32 @@ impl JobDownload {
 pub(super) fn remove_unchanged(fetched: &Path, sent: &Path) {
     if fetched.is_symlink() || !fetched.is_dir() {
         if is_same(fetched, sent) {
-            drop(fs::remove_file(fetched));
+            let _ = fs::remove_file(fetched);
         }
-    } else if sent.is_dir() {
-        for entry in fs::read_dir(fetched).into_iter().flatten().flatten() {
+        return;
+    }
+    if !sent.is_dir() {
+        return;
+    }
+
+    if let Ok(entries) = fs::read_dir(fetched) {
+        for entry in entries.flatten() {
             remove_unchanged(&entry.path(), &sent.join(entry.file_name()));
         }
-        // Fails for a folder with results in it.
-        drop(fs::remove_dir(fetched));
     }
+
+    // This fails, as intended, for a folder that still has results in it.
+    let _ = fs::remove_dir(fetched);
 }
 
-/// Accepts the result of a sync that is impossible: the permissions of the entry forbid opening it,
-/// or its file system has no such operation, as some network shares.
+/// Ignores the error of a sync that is impossible, because the permissions of the entry forbid
+/// opening it, or because its file system cannot sync, like some network shares.
 fn ignore_unsupported(sync: io::Result<()>) -> io::Result<()> {
     let kinds = [ErrorKind::PermissionDenied, ErrorKind::InvalidInput, ErrorKind::Unsupported];
-    sync.or_else(|error| if kinds.contains(&error.kind()) { Ok(()) } else { Err(error) })
+    match sync {
+        Err(error) if kinds.contains(&error.kind()) => Ok(()),
+        result => result,
+    }
 }
 
 /// Returns an unused path, made by appending `.job-N` to `path` as often as needed.
@@ -233,6 +273,7 @@ fn is_same(left_path: &Path, right_path: &Path) -> bool {
     if left_path.is_symlink() || right_path.is_symlink() {
         return left_path.read_link().ok() == right_path.read_link().ok();
     }
+
     left_path.is_file()
         && right_path.is_file()
         && has_same_bytes(left_path, right_path).unwrap_or(false)
@@ -241,13 +282,20 @@ fn is_same(left_path: &Path, right_path: &Path) -> bool {
 fn has_same_bytes(left_file: &Path, right_file: &Path) -> io::Result<bool> {
     let mut left_file = BufReader::new(File::open(left_file)?);
     let mut right_file = BufReader::new(File::open(right_file)?);
+
     loop {
         let left_bytes = left_file.fill_buf()?;
         let right_bytes = right_file.fill_buf()?;
+
+        // The two buffers may be filled to different lengths.
         let length = left_bytes.len().min(right_bytes.len());
-        if length == 0 || left_bytes.get(..length) != right_bytes.get(..length) {
-            return Ok(left_bytes == right_bytes);
+        if length == 0 {
+            return Ok(left_bytes.is_empty() && right_bytes.is_empty());
         }
+        if left_bytes.get(..length) != right_bytes.get(..length) {
+            return Ok(false);
+        }
+
         left_file.consume(length);
         right_file.consume(length);
     }

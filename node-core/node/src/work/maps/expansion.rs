@@ -1,4 +1,8 @@
 //! Expansion of the command of a map into its jobs.
+//!
+//! The syntax follows GNU parallel: `gzip {} ::: a.txt b.txt` is one job for each argument, which
+//! takes the place of the replacement string `{}`. A job runs in a folder of its own, possibly on
+//! another computer, so the paths of sent files are rewritten to the names that they have there.
 
 use std::{
     ffi::OsString,
@@ -34,7 +38,9 @@ pub struct MapCommand {
 #[derive(Debug)]
 pub struct MapJob {
     pub command: Vec<OsString>,
+    /// Local files and folders that the job gets.
     pub send: Vec<PathBuf>,
+    /// Files that the job returns.
     pub fetch: Vec<FetchPattern>,
 }
 
@@ -50,34 +56,40 @@ impl MapCommand {
         send: &[String],
         fetch: &[String],
     ) -> Result<Self, JobSetupError> {
-        let is_used = |separator: &&&str| words.iter().any(|word| word == **separator);
-        if let Some(separator) = UNSUPPORTED_SEPARATORS.iter().find(is_used) {
-            let text =
-                format!("'{separator}' is not supported: use '{SEPARATOR}' or standard input");
-            return Err(JobSetupError(text));
+        for separator in UNSUPPORTED_SEPARATORS {
+            if words.iter().any(|word| word == separator) {
+                let text =
+                    format!("'{separator}' is not supported: use '{SEPARATOR}' or standard input");
+                return Err(JobSetupError(text));
+            }
         }
+
         let mut parts = words.split(|word| word == SEPARATOR);
-        let to_text = |word: &OsString| {
-            let utf8_error = || JobSetupError(format!("{} is not valid UTF-8", word.display()));
-            word.to_str().map(str::to_owned).ok_or_else(utf8_error)
-        };
-        let command = parts.next().unwrap_or_default().iter().map(to_text);
-        let command = command.collect::<Result<Vec<_>, JobSetupError>>()?;
-        if command.is_empty() {
+        let mut command_words = Vec::new();
+        for word in parts.next().unwrap_or_default() {
+            let Some(text) = word.to_str() else {
+                return Err(JobSetupError(format!("{} is not valid UTF-8", word.display())));
+            };
+            command_words.push(text.to_owned());
+        }
+        if command_words.is_empty() {
             return Err(JobSetupError(format!("a command is missing before '{SEPARATOR}'")));
         }
+
         let lists: Vec<_> = parts.map(<[_]>::to_vec).collect();
         let list_count = lists.len().max(1);
-        let parse = |texts: &[String]| -> Result<Vec<Template>, JobSetupError> {
-            texts.iter().map(|text| Template::parse(text, list_count)).collect()
-        };
-        let mut command = script::parse_command(&command, list_count)?;
+        let mut command = script::parse_command(&command_words, list_count)?;
+
         // Without any replacement string, append the arguments as `{1} {2} …`.
         if command.iter().all(Template::is_literal) {
-            command
-                .extend(parse(&(1..=list_count).map(|n| format!("{{{n}}}")).collect::<Vec<_>>())?);
+            for number in 1..=list_count {
+                command.push(Template::parse(&format!("{{{number}}}"), list_count)?);
+            }
         }
-        Ok(Self { command, send: parse(send)?, fetch: parse(fetch)?, lists })
+
+        let send = parse_templates(send, list_count)?;
+        let fetch = parse_templates(fetch, list_count)?;
+        Ok(Self { command, send, fetch, lists })
     }
 
     /// Returns the number of jobs.
@@ -95,51 +107,91 @@ impl MapCommand {
     /// An argument does not fit its place in the command or in a pattern.
     pub fn job(&self, index: usize) -> Result<MapJob, JobSetupError> {
         let mut arguments = self.arguments(index);
+
         let original_values = replacement(&arguments, index);
-        let send = self.send.iter().map(|path| Ok(os_string(path.apply(&original_values)?).into()));
-        let send = send.collect::<Result<Vec<PathBuf>, JobSetupError>>()?;
+        let mut send = Vec::new();
+        for template in &self.send {
+            send.push(PathBuf::from(os_string(template.apply(&original_values)?)));
+        }
+
+        // The origin of an argument is the part of its path that the job's folder replaces.
         let mut origins = Vec::new();
         for (list, argument) in arguments.iter_mut().enumerate() {
             let origin = self.origin(list, Path::new(argument), &send);
-            if let Some(rest) = origin.and_then(|from| Path::new(argument).strip_prefix(from).ok())
+            if let Some(folder) = origin
+                && let Ok(rest) = Path::new(argument).strip_prefix(folder)
             {
                 *argument = as_operand(rest);
             }
             origins.push(origin);
         }
-        let job_values = replacement(&arguments, index);
-        let expand_word = |template: &Template| {
-            let word = os_string(template.apply(&job_values)?);
+
+        let command = self.expand_command(&replacement(&arguments, index), &send)?;
+        let fetch = self.expand_fetch(&arguments, index, &origins)?;
+        Ok(MapJob { command, send, fetch })
+    }
+
+    /// Returns the words of the command of a job that gets the files `send`.
+    fn expand_command(
+        &self,
+        values: &JobValues,
+        send: &[PathBuf],
+    ) -> Result<Vec<OsString>, JobSetupError> {
+        let mut words = Vec::new();
+        for template in &self.command {
+            let word = os_string(template.apply(values)?);
             let path = Path::new(&word);
+
             // Shorten a path such as `/srv/{}` too, if it occurs both in `--send` and in the
             // command.
             let is_sent = !template.is_literal() && send.iter().any(|sent_path| sent_path == path);
-            Ok(if is_sent && !is_inside(path) { as_operand(&sent_name(path)) } else { word })
-        };
+            if is_sent && !is_inside(path) {
+                words.push(as_operand(&sent_name(path)));
+            } else {
+                words.push(word);
+            }
+        }
+
+        Ok(words)
+    }
+
+    /// Returns the patterns of the files that a job returns. If a pattern begins with the folder of
+    /// an argument, as in `{.}.mp3`, its files go back to the origin of that argument.
+    fn expand_fetch(
+        &self,
+        arguments: &[OsString],
+        index: usize,
+        origins: &[Option<&Path>],
+    ) -> Result<Vec<FetchPattern>, JobSetupError> {
         // Escape glob characters in arguments, such as the brackets in `a [1].wav`.
-        let escape = |argument: &OsString| Pattern::escape(&argument.to_string_lossy()).into();
-        let escaped_values = replacement(&arguments.iter().map(escape).collect::<Vec<_>>(), index);
-        let expand_pattern = |template: &Template| {
+        let escaped: Vec<OsString> = arguments
+            .iter()
+            .map(|argument| OsString::from(Pattern::escape(&argument.to_string_lossy())))
+            .collect();
+        let values = replacement(&escaped, index);
+
+        let mut patterns = Vec::new();
+        for template in &self.fetch {
             let origin = template.folder_list().and_then(|list| *origins.get(list)?);
-            let pattern = template.apply(&escaped_values)?;
-            FetchPattern::new(&String::from_utf8_lossy(&pattern), origin.unwrap_or(Path::new(".")))
-        };
-        Ok(MapJob {
-            command: self.command.iter().map(expand_word).collect::<Result<_, JobSetupError>>()?,
-            fetch: self.fetch.iter().map(expand_pattern).collect::<Result<_, JobSetupError>>()?,
-            send,
-        })
+            let folder = origin.unwrap_or(Path::new("."));
+            let pattern = template.apply(&values)?;
+            patterns.push(FetchPattern::new(&String::from_utf8_lossy(&pattern), folder)?);
+        }
+
+        Ok(patterns)
     }
 
     /// Returns the arguments of a job: the last list changes fastest.
     #[must_use]
     pub fn arguments(&self, mut index: usize) -> Vec<OsString> {
+        // The index is read as a number with one digit for each list.
         let mut arguments = Vec::new();
         for list in self.lists.iter().rev() {
             let length = list.len().max(1);
             arguments.extend(list.get(index % length).cloned());
             index /= length;
         }
+
         arguments.reverse();
         arguments
     }
@@ -148,29 +200,52 @@ impl MapCommand {
     /// therefore replaces in that path. Returns `None` for a file within the current folder, or one
     /// that is not sent.
     fn origin<'s>(&self, list: usize, argument: &Path, send: &'s [PathBuf]) -> Option<&'s Path> {
-        let covers_argument = |(template, path): &(&Template, &PathBuf)| {
+        for (template, path) in self.send.iter().zip(send) {
+            if is_inside(path) {
+                continue;
+            }
+
+            // A sibling is a sent file that is named after the argument, such as `{.}.srt`.
             let is_sibling =
                 template.folder_list() == Some(list) && path.parent() == argument.parent();
-            !is_inside(path) && (argument.starts_with(path) || is_sibling)
-        };
-        let (_, path) = self.send.iter().zip(send).find(covers_argument)?;
-        // For a path without a file name, such as `..`, the contents of the folder are sent.
-        if path.file_name().is_some() { path.parent() } else { Some(path) }
+            if argument.starts_with(path) || is_sibling {
+                // For a path without a file name, such as `..`, the folder's contents are sent.
+                return if path.file_name().is_some() {
+                    path.parent()
+                } else {
+                    Some(path.as_path())
+                };
+            }
+        }
+
+        None
     }
 }
 
 /// Splits the standard input into arguments: at null bytes, or at line ends of any system.
 pub fn split_input(input: &[u8], separator: u8) -> Vec<OsString> {
-    let argument = |line: &[u8]| {
-        let line = line.strip_suffix(&[separator]).unwrap_or(line);
-        os_string(line.strip_suffix(b"\r").filter(|_| separator == b'\n').unwrap_or(line).to_vec())
-    };
-    input.split_inclusive(|byte| *byte == separator).map(argument).collect()
+    let mut arguments = Vec::new();
+    for line in input.split_inclusive(|byte| *byte == separator) {
+        let mut argument = line.strip_suffix(&[separator]).unwrap_or(line);
+        if separator == b'\n' {
+            argument = argument.strip_suffix(b"\r").unwrap_or(argument);
+        }
+        arguments.push(os_string(argument.to_vec()));
+    }
+
+    arguments
 }
 
+fn parse_templates(texts: &[String], list_count: usize) -> Result<Vec<Template>, JobSetupError> {
+    texts.iter().map(|text| Template::parse(text, list_count)).collect()
+}
+
+/// Returns the values for the replacement strings of the job at `index`.
 fn replacement(arguments: &[OsString], index: usize) -> JobValues {
-    let arguments = arguments.iter().map(|argument| argument.as_encoded_bytes().to_vec());
-    JobValues { arguments: arguments.collect(), number: index + 1 }
+    JobValues {
+        arguments: arguments.iter().map(|argument| argument.as_encoded_bytes().to_vec()).collect(),
+        number: index + 1,
+    }
 }
 
 /// Returns a relative path in a form that no program reads as an option.

@@ -1,4 +1,7 @@
 //! Packs the files of jobs into tar archives, the form in which the content store takes them.
+//!
+//! The command line packs files in order to upload them to its node. For a map that runs without a
+//! client, the node packs the files itself, straight into its store.
 
 use std::{
     collections::BTreeMap,
@@ -37,7 +40,11 @@ impl UploadRetries {
     /// Returns the pause before the next attempt; `None` if the map will free no more space.
     pub fn next_pause(&mut self, open_jobs: usize) -> Option<Duration> {
         self.idle_count = if open_jobs > 0 { 0 } else { self.idle_count + 1 };
-        (self.idle_count <= Self::MAX_IDLE).then_some(Self::INTERVAL)
+        if self.idle_count > Self::MAX_IDLE {
+            return None;
+        }
+
+        Some(Self::INTERVAL)
     }
 }
 
@@ -49,10 +56,11 @@ impl UploadRetries {
 pub fn check_paths(paths: &[PathBuf]) -> Result<(), JobSetupError> {
     let mut names = BTreeMap::new();
     for path in paths {
-        let read_error = |error| JobSetupError(format!("cannot read {}: {error}", path.display()));
-        fs::metadata(path).map_err(read_error)?;
-        if let Some(earlier) =
-            names.insert(sent_name(path), path).filter(|earlier| *earlier != path)
+        fs::metadata(path)
+            .map_err(|error| JobSetupError(format!("cannot read {}: {error}", path.display())))?;
+
+        if let Some(earlier) = names.insert(sent_name(path), path)
+            && earlier != path
         {
             let first_path = earlier.display();
             let second_path = path.display();
@@ -61,6 +69,7 @@ pub fn check_paths(paths: &[PathBuf]) -> Result<(), JobSetupError> {
             )));
         }
     }
+
     Ok(())
 }
 
@@ -78,6 +87,7 @@ pub(super) fn store_files(
     store: &ContentStore,
     paths: &[PathBuf],
 ) -> Result<ContentId, ContentError> {
+    // A second thread packs into a pipe, so that the archive is never in memory as a whole.
     let (reader, writer) = io::pipe()?;
     thread::scope(|scope| {
         let packing = scope.spawn(move || {
@@ -86,6 +96,7 @@ pub(super) fn store_files(
             archive.finish()
         });
         let stored = store.put_archive(reader);
+
         match packing.join() {
             // A broken pipe means that the store has failed first.
             Ok(Err(error)) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
@@ -100,9 +111,10 @@ pub(super) fn store_files(
 fn add(archive: &mut Builder<impl io::Write>, path: &Path) -> io::Result<()> {
     let name = sent_name(path);
     let metadata = fs::metadata(path)?;
+
     if metadata.is_dir() {
-        let folder = Dir::open_ambient_dir(path, ambient_authority());
-        add_folder(archive, &folder.map_err(with_path(path))?, path, &name)
+        let folder = Dir::open_ambient_dir(path, ambient_authority()).map_err(with_path(path))?;
+        add_folder(archive, &folder, path, &name)
     } else if metadata.is_file() {
         let file = File::open(path).map_err(with_path(path))?;
         add_file(archive, file, &metadata, &name).map_err(with_path(path))
@@ -119,23 +131,28 @@ fn add_folder(
     path: &Path,
     name: &Path,
 ) -> io::Result<()> {
+    // An empty name stands for the folder of the job itself, which needs no entry.
     if name != Path::new("") {
         let mut header = Header::new_gnu();
         header.set_metadata(&folder.try_clone()?.into_std_file().metadata()?);
         archive.append_data(&mut header, name, io::empty())?;
     }
+
     for entry in folder.entries().map_err(with_path(path))? {
         let entry = entry.map_err(with_path(path))?;
-        let path = path.join(entry.file_name());
-        let name = name.join(entry.file_name());
-        let result = entry
-            .metadata()
-            .and_then(|metadata| add_entry(archive, folder, metadata.file_type(), &path, &name));
+        let entry_path = path.join(entry.file_name());
+        let entry_name = name.join(entry.file_name());
+
+        let result = entry.metadata().and_then(|metadata| {
+            add_entry(archive, folder, metadata.file_type(), &entry_path, &entry_name)
+        });
+
         match result {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             result => result?,
         }
     }
+
     Ok(())
 }
 
@@ -152,6 +169,7 @@ fn add_entry(
     name: &Path,
 ) -> io::Result<()> {
     let entry = path.file_name().unwrap_or_default();
+
     if kind.is_symlink() {
         let target = parent.read_link_contents(entry).map_err(with_path(path))?;
         let mut header = Header::new_gnu();
@@ -166,7 +184,8 @@ fn add_entry(
         let metadata = file.metadata()?;
         add_file(archive, file, &metadata, name).map_err(with_path(path))
     } else if kind.is_dir() {
-        add_folder(archive, &parent.open_dir(entry).map_err(with_path(path))?, path, name)
+        let folder = parent.open_dir(entry).map_err(with_path(path))?;
+        add_folder(archive, &folder, path, name)
     } else {
         Ok(())
     }
@@ -181,11 +200,13 @@ fn add_file(
 ) -> io::Result<()> {
     let mut header = Header::new_gnu();
     header.set_metadata(metadata);
+
     // Read exactly the length that the header states: the file may grow meanwhile, like a log.
     archive.append_data(&mut header, name, file.by_ref().take(metadata.len()))?;
     if file.stream_position()? < metadata.len() {
         return Err(io::Error::other("the file became shorter while it was read"));
     }
+
     Ok(())
 }
 
@@ -200,6 +221,7 @@ pub(super) fn sent_name(path: &Path) -> PathBuf {
     if is_inside(path) {
         return path.components().filter(|part| *part != Component::CurDir).collect();
     }
+
     path.file_name().map(OsStr::to_owned).unwrap_or_default().into()
 }
 

@@ -1,4 +1,8 @@
 //! Command, inputs and results folder of a recorded map.
+//!
+//! A recorded map runs without a client, so its plan holds everything needed to make the jobs, even
+//! after a restart. The panel supplies a command line and input files, from which each job is
+//! expanded when it is needed. `covey map --detach` supplies jobs that are already prepared.
 
 use std::{
     ffi::OsString,
@@ -71,7 +75,10 @@ impl MapPlan {
     }
 
     pub(super) fn prepared_jobs(&self) -> &[JobSpec] {
-        self.prepared.as_ref().map(|prepared| prepared.jobs.as_slice()).unwrap_or_default()
+        match &self.prepared {
+            Some(prepared) => prepared.jobs.as_slice(),
+            None => &[],
+        }
     }
 
     pub(super) fn options(&self) -> MapOptions {
@@ -88,22 +95,31 @@ impl MapPlan {
     pub(crate) fn prepare(&self) -> Result<(), JobSetupError> {
         check_paths(&self.job(0)?.send)?;
         let Some(folder) = &self.results else { return Ok(()) };
-        let probe = fs::create_dir_all(folder).and_then(|()| tempfile::tempdir_in(folder));
-        probe.map(drop).map_err(|error| {
-            JobSetupError(format!("cannot write to {}: {error}", folder.display()))
-        })
+
+        // Creating a temporary folder proves that the results can be written.
+        match fs::create_dir_all(folder).and_then(|()| tempfile::tempdir_in(folder)) {
+            Ok(_) => Ok(()),
+            Err(error) => {
+                Err(JobSetupError(format!("cannot write to {}: {error}", folder.display())))
+            }
+        }
     }
 
     /// Returns the first `count` command lines as a person would write them.
     pub(crate) fn preview(&self, count: usize) -> Result<Vec<String>, JobSetupError> {
         let template = Template::parse(&self.line, 1)?;
-        let line = |index: usize| -> Result<String, JobSetupError> {
+
+        let mut lines = Vec::new();
+        for index in 0..count.min(self.inputs.len()) {
+            // The job is expanded only so that the preview shows its errors.
             self.job(index)?;
+
             let arguments = vec![self.label(index).into_bytes()];
             let line = template.apply(&JobValues { arguments, number: index + 1 })?;
-            Ok(String::from_utf8_lossy(&line).into_owned())
-        };
-        (0..count.min(self.inputs.len())).map(line).collect()
+            lines.push(String::from_utf8_lossy(&line).into_owned());
+        }
+
+        Ok(lines)
     }
 
     /// Returns the name of an input, or else the command line of the job.
@@ -112,8 +128,10 @@ impl MapPlan {
             return shell_line(job);
         }
 
-        let name = self.inputs.get(index).and_then(|input| input.file_name());
-        name.map_or_else(|| self.line.clone(), |name| name.to_string_lossy().into_owned())
+        match self.inputs.get(index).and_then(|input| input.file_name()) {
+            Some(name) => name.to_string_lossy().into_owned(),
+            None => self.line.clone(),
+        }
     }
 
     /// Returns the command and the files of a job.
@@ -122,20 +140,25 @@ impl MapPlan {
         if self.inputs.is_empty() {
             return Ok(MapJob { command: words, send: self.files.clone(), fetch: Vec::new() });
         }
+
         if Template::parse(&self.line, 1)?.is_literal() {
             return Err(JobSetupError("write {} where the name of the file belongs".to_owned()));
         }
         if needs_shell(&self.line) {
             check_nested_code(&self.line)?;
         }
+
+        // Each job is sent its input, as with `--send {}`.
         let mut command = MapCommand::parse(&words, &["{}".to_owned()], &[])?;
         if !command.lists.is_empty() {
             return Err(JobSetupError("the files replace ':::' and its arguments".to_owned()));
         }
+
         // The arguments before `index` stay empty, since only their number matters.
         let mut arguments = vec![OsString::new(); index];
         arguments.extend(self.inputs.get(index).map(OsString::from));
         command.lists.push(arguments);
+
         let mut job = command.job(index)?;
         job.send.extend_from_slice(&self.files);
         Ok(job)
@@ -146,16 +169,18 @@ impl MapPlan {
 ///
 /// Other lines run without a shell, so that a computer without the program passes the job on.
 fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
-    let words = if needs_shell(line) {
-        Some(["sh", "-c", line].map(str::to_owned).to_vec())
-    } else {
-        shlex::split(line)
-    };
-    match words {
-        None => Err(JobSetupError("a quotation mark in the command is not closed".to_owned())),
-        Some(words) if words.is_empty() => Err(JobSetupError("the command is missing".to_owned())),
-        Some(words) => Ok(words.into_iter().map(OsString::from).collect()),
+    if needs_shell(line) {
+        return Ok(vec!["sh".into(), "-c".into(), line.into()]);
     }
+
+    let Some(words) = shlex::split(line) else {
+        return Err(JobSetupError("a quotation mark in the command is not closed".to_owned()));
+    };
+    if words.is_empty() {
+        return Err(JobSetupError("the command is missing".to_owned()));
+    }
+
+    Ok(words.into_iter().map(OsString::from).collect())
 }
 
 /// Returns the command of a job as a line for a shell.
@@ -169,12 +194,13 @@ pub(super) fn shell_line(job: &JobSpec) -> String {
 }
 
 fn needs_shell(line: &str) -> bool {
-    line.contains(|c| SHELL_CHARACTERS.contains(c))
-        || line.split_whitespace().next().is_some_and(|first| first.contains('='))
+    let has_shell_syntax = line.contains(|c| SHELL_CHARACTERS.contains(c));
+    let sets_variable = line.split_whitespace().next().is_some_and(|first| first.contains('='));
+    has_shell_syntax || sets_variable
 }
 
-/// Returns the files among `paths`, and the visible files directly in the folders among them, as
-/// far as their names match `pattern`. Blocks the thread.
+/// Returns the input files whose names match `pattern`. A folder among `paths` stands for the
+/// visible files directly in it. Blocks the thread.
 pub(crate) fn find_inputs(
     paths: &[PathBuf],
     pattern: Option<&str>,
@@ -182,20 +208,26 @@ pub(crate) fn find_inputs(
     let pattern = Pattern::new(pattern.unwrap_or("*"))
         .map_err(|error| JobSetupError(format!("the pattern is invalid: {}", error.msg)))?;
     let options = MatchOptions { case_sensitive: false, ..MatchOptions::new() };
+
     let mut inputs = Vec::new();
     for path in paths {
-        let read_error = |error| JobSetupError(format!("cannot read {}: {error}", path.display()));
-        inputs.extend(files_in(path).map_err(read_error)?);
+        let files = files_in(path)
+            .map_err(|error| JobSetupError(format!("cannot read {}: {error}", path.display())))?;
+        inputs.extend(files);
     }
+
     inputs.retain(|input| {
         input.file_name().is_some_and(|name| pattern.matches_with(&name.to_string_lossy(), options))
     });
     inputs.sort();
     inputs.dedup();
+
     if let Some(input) = inputs.iter().find(|input| input.to_str().is_none()) {
         return Err(JobSetupError(format!("the name {} is not valid UTF-8", input.display())));
     }
-    // The cluster retains no more ended jobs, and their results could be evicted before delivery.
+
+    // The cluster retains only this many ended jobs. With more inputs, results could be evicted
+    // before their delivery.
     let max = Tasks::MAX_ENDED;
     match inputs.len() {
         0 => Err(JobSetupError("no file was found".to_owned())),
@@ -206,10 +238,12 @@ pub(crate) fn find_inputs(
     }
 }
 
+/// Returns the visible files directly in a folder, or `path` itself if it is not a folder.
 fn files_in(path: &Path) -> io::Result<Vec<PathBuf>> {
     if !fs::metadata(path)?.is_dir() {
         return Ok(vec![path.to_owned()]);
     }
+
     let mut files = Vec::new();
     for entry in fs::read_dir(path)? {
         let entry = entry?;
@@ -217,6 +251,7 @@ fn files_in(path: &Path) -> io::Result<Vec<PathBuf>> {
             files.push(entry.path());
         }
     }
+
     Ok(files)
 }
 

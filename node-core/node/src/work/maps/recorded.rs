@@ -1,5 +1,8 @@
-//! Owner of a map that runs without a client: makes its jobs from the plan, delivers the results,
-//! and records the outcomes.
+//! Owner of a map that runs without a client.
+//!
+//! The runner of the map asks for jobs by their index, which is the position of their input. This
+//! owner makes each job from the plan, and delivers its files to the results folder. It saves the
+//! outcomes in the map's record, from which the map continues after a restart.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -30,6 +33,7 @@ const ALL_RESULTS: &str = "*";
 /// runner finds the unsaved outcomes in the cluster state.
 const SAVE_DELAY: Duration = Duration::from_secs(2);
 
+/// State of the owner while its map is open.
 struct RecordedMap {
     maps: Maps,
     id: u64,
@@ -54,7 +58,7 @@ struct RecordedMap {
 enum InputError {
     /// The content store is full; ending jobs may free space.
     Full(String),
-    /// The input fails.
+    /// The input fails without a retry.
     Unusable(String),
 }
 
@@ -83,12 +87,15 @@ pub(super) async fn run(maps: Maps, id: u64) {
 }
 
 impl RecordedMap {
+    /// Handles the events of the runner, and supplies its jobs, until the map has ended.
     async fn follow(mut self, mut events: mpsc::Receiver<MapEvent>) {
         while !self.unfinished.is_empty() {
             let has_wanted_jobs = !self.wanted.is_empty() && !self.is_cancelled;
+            let save_at = self.save_at.unwrap_or_else(Instant::now);
+
             tokio::select! {
                 biased;
-                () = sleep_until(self.save_at.unwrap_or_else(Instant::now)), if self.save_at.is_some() => {
+                () = sleep_until(save_at), if self.save_at.is_some() => {
                     self.save_at = None;
                     self.maps.save_or_warn(self.id).await;
                 }
@@ -106,6 +113,7 @@ impl RecordedMap {
                 self.enter(index, MapItemView::without_job(String::new(), TaskPhase::Cancelled));
             }
         }
+
         self.maps.save_or_warn(self.id).await;
     }
 
@@ -129,7 +137,8 @@ impl RecordedMap {
         }
     }
 
-    /// Ensures that a runner finds `jobs` after a restart, even if the numbers have fallen back.
+    /// Ensures that a runner finds `jobs` after a restart. It searches from `first_job` on, but the
+    /// numbers of jobs can fall back, for example in another cluster.
     async fn lower_first_job(&self, jobs: &[u64]) {
         let Some(&lowest_job) = jobs.iter().min() else { return };
         let is_lowered = self.maps.update(self.id, |record| {
@@ -157,6 +166,7 @@ impl RecordedMap {
                 *slot = Some(outcome);
             }
         });
+
         self.maps.progress.send_replace(());
         self.save_at.get_or_insert_with(|| Instant::now() + SAVE_DELAY);
     }
@@ -192,6 +202,7 @@ impl RecordedMap {
         }
     }
 
+    /// Makes the task for the input at `index`.
     async fn new_task(&self, index: usize) -> Result<NewTask, InputError> {
         let spec = match self.plan.prepared_jobs().get(index) {
             Some(spec) => spec.clone(),
@@ -204,6 +215,7 @@ impl RecordedMap {
         } else {
             (JobClass::Map, NewTask::ATTEMPTS)
         };
+
         let task = NewTask::job_of_class(&spec, self.maps.node, class)
             .map_err(|error| InputError::Unusable(error.to_string()))?;
         Ok(NewTask { attempts, ..task })
@@ -217,7 +229,11 @@ impl RecordedMap {
         let content = self.maps.jobs.content();
         let stored = content.run(move |store| {
             check_paths(&paths).map_err(io::Error::other)?;
-            (!paths.is_empty()).then(|| store_files(store, &paths)).transpose()
+            if paths.is_empty() {
+                return Ok(None);
+            }
+
+            store_files(store, &paths).map(Some)
         });
         let send = match stored.await {
             Ok(send) => send,
@@ -229,7 +245,8 @@ impl RecordedMap {
         }
 
         let command = command.iter().map(|word| word.to_string_lossy().into_owned()).collect();
-        let fetch = self.plan.results.iter().map(|_| ALL_RESULTS.to_owned()).collect();
+        let fetch =
+            if self.plan.results.is_some() { vec![ALL_RESULTS.to_owned()] } else { Vec::new() };
         Ok(JobSpec { command, send, fetch, ..self.plan.common.clone() })
     }
 
@@ -262,14 +279,16 @@ impl RecordedMap {
 
     /// Writes the files that a job created or changed to the results folder. Returns the conflicts.
     async fn deliver(&self, index: usize, job: u64, result: &JobResult) -> io::Result<Vec<String>> {
-        let (Some(folder), Some(files)) = (self.plan.results.clone(), result.fetched) else {
-            return Ok(Vec::new());
-        };
+        let Some(folder) = self.plan.results.clone() else { return Ok(Vec::new()) };
+        let Some(files) = result.fetched else { return Ok(Vec::new()) };
 
         let sent_paths = self.plan.job(index).map_err(io::Error::other)?.send;
+
+        // The files are staged inside the results folder, so that a rename can deliver them.
         let staging_folder = tempfile::tempdir_in(&folder)?;
         let fetched = staging_folder.path().join("files");
         let holders = [result.node];
+
         self.maps
             .jobs
             .content()
@@ -280,14 +299,18 @@ impl RecordedMap {
         let downloads = self.downloads.clone();
         let exit = result.exit;
         let move_task = spawn_blocking(move || {
+            // A job returns its whole folder, including the inputs that it has not changed.
             for path in sent_paths {
                 if let Ok(original) = path.canonicalize() {
                     remove_unchanged(&fetched.join(sent_name(&path)), &original);
                 }
             }
+
             let patterns =
                 [FetchPattern { pattern: ALL_RESULTS.to_owned(), folder: folder.clone() }];
             let conflicts = downloads.deliver(job, exit, &fetched, &folder, &patterns);
+
+            // The closure owns the staging folder, so that it is not deleted during the move.
             drop(staging_folder);
             conflicts
         });

@@ -1,4 +1,7 @@
-//! Replacement strings, as in GNU parallel. Arguments are bytes, like the names of files.
+//! Replacement strings such as `{}` and `{/.}`, as in GNU parallel.
+//!
+//! Each word of a map's command is parsed once into a `Template`, which is then applied to the
+//! arguments of every job. Arguments are bytes, because the names of files need not be UTF-8.
 
 use super::JobSetupError;
 
@@ -38,13 +41,18 @@ pub(super) struct Placeholder {
     pub(super) begins_word: bool,
 }
 
-/// Part of a path.
+/// Part of a path. The examples are for `music/song.wav`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PathForm {
+    /// `{}`: `music/song.wav`.
     Whole,
+    /// `{.}`: `music/song`.
     WithoutExtension,
+    /// `{/}`: `song.wav`.
     Name,
+    /// `{//}`: `music`.
     Folder,
+    /// `{/.}`: `song`.
     Stem,
 }
 
@@ -55,13 +63,16 @@ impl Template {
     pub(super) fn parse(text: &str, list_count: usize) -> Result<Self, JobSetupError> {
         let mut template = Self::default();
         let mut rest = text;
+
         while let Some((before, after)) = rest.split_once('{') {
             template.push_text(before);
-            // Without a closing brace, `{` stands in as content that is no replacement string.
-            let (inside, after_closing) = after.split_once('}').unwrap_or(("{", ""));
+
             let is_variable = before.ends_with('$')
-                && inside.starts_with(|c: char| c == '#' || c.is_ascii_digit());
-            if !is_variable && let Some(part) = TemplatePart::parse(inside, list_count)? {
+                && after.starts_with(|c: char| c == '#' || c.is_ascii_digit());
+            if !is_variable
+                && let Some((inside, after_closing)) = after.split_once('}')
+                && let Some(part) = TemplatePart::parse(inside, list_count)?
+            {
                 template.0.push(part);
                 rest = after_closing;
             } else {
@@ -69,10 +80,12 @@ impl Template {
                 rest = after;
             }
         }
+
         template.push_text(rest);
         Ok(template)
     }
 
+    /// Appends text, and merges it with a preceding part of text.
     pub(super) fn push_text(&mut self, text: &str) {
         match self.0.last_mut() {
             Some(TemplatePart::Text(last)) => last.push_str(text),
@@ -92,7 +105,11 @@ impl Template {
         let Some(TemplatePart::Value(Placeholder { list, form, .. })) = self.0.first() else {
             return None;
         };
-        (!matches!(form, PathForm::Name | PathForm::Stem)).then_some(*list)
+
+        match form {
+            PathForm::Whole | PathForm::WithoutExtension | PathForm::Folder => Some(*list),
+            PathForm::Name | PathForm::Stem => None,
+        }
     }
 
     /// Returns the text for one job.
@@ -104,9 +121,7 @@ impl Template {
                 TemplatePart::Number => bytes.extend(job.number.to_string().bytes()),
                 TemplatePart::Value(placeholder) => bytes.extend(placeholder.value(job)),
                 TemplatePart::Quoted(placeholder) => {
-                    let value = placeholder.value(job);
-                    let pieces: Vec<_> = value.split(|b| *b == b'\'').collect();
-                    bytes.extend([b"'", &*pieces.join(&br"'\''"[..]), b"'"].concat());
+                    bytes.extend(single_quoted(&placeholder.value(job)));
                 }
                 TemplatePart::Integer(placeholder) => {
                     let raw_value = placeholder.value(job);
@@ -120,6 +135,7 @@ impl Template {
                 }
             }
         }
+
         Ok(bytes)
     }
 }
@@ -137,7 +153,8 @@ impl TemplatePart {
             "/." => PathForm::Stem,
             _ => return Ok(None),
         };
-        let number = match inside.strip_suffix(suffix).unwrap_or_default() {
+
+        let number: usize = match inside.strip_suffix(suffix).unwrap_or_default() {
             "" if list_count > 1 => {
                 return Err(JobSetupError(format!(
                     "{{{suffix}}} is ambiguous with {list_count} lists of arguments: write \
@@ -147,8 +164,11 @@ impl TemplatePart {
             "" => 1,
             digits => digits.parse().unwrap_or(0),
         };
-        let list = usize::checked_sub(number, 1).filter(|list| *list < list_count);
-        Ok(list.map(|list| Self::Value(Placeholder { list, form, begins_word: false })))
+        if !(1..=list_count).contains(&number) {
+            return Ok(None);
+        }
+
+        Ok(Some(Self::Value(Placeholder { list: number - 1, form, begins_word: false })))
     }
 }
 
@@ -159,7 +179,7 @@ impl Placeholder {
     }
 
     fn value(self, job: &JobValues) -> Vec<u8> {
-        let path = job.arguments.get(self.list).map_or(&[][..], Vec::as_slice);
+        let path = job.arguments.get(self.list).map(Vec::as_slice).unwrap_or_default();
         let name = split_at_last(path, b'/').map_or(path, |(_, name)| name);
         let value = match self.form {
             PathForm::Whole => path,
@@ -168,12 +188,29 @@ impl Placeholder {
             PathForm::Folder => folder(path),
             PathForm::Stem => without_extension(name),
         };
+
         if self.begins_word && value.starts_with(b"-") {
             [b"./".as_slice(), value].concat()
         } else {
             value.to_vec()
         }
     }
+}
+
+/// Quotes a value as one word of a POSIX shell.
+fn single_quoted(value: &[u8]) -> Vec<u8> {
+    let mut word = vec![b'\''];
+    for &byte in value {
+        if byte == b'\'' {
+            // Nothing can be escaped within single quotes, so they are closed and opened again.
+            word.extend_from_slice(br"'\''");
+        } else {
+            word.push(byte);
+        }
+    }
+
+    word.push(b'\'');
+    word
 }
 
 /// Returns the folder of a path, as `dirname` does.
@@ -198,10 +235,11 @@ fn without_trailing_slashes(mut path: &[u8]) -> &[u8] {
 fn without_extension(path: &[u8]) -> &[u8] {
     match split_at_last(path, b'.') {
         Some((start, extension)) if !extension.contains(&b'/') => start,
-        Some(_) | None => path,
+        _ => path,
     }
 }
 
+/// Returns the bytes before and after the last `separator`; `None` if there is no separator.
 fn split_at_last(bytes: &[u8], separator: u8) -> Option<(&[u8], &[u8])> {
     let mut parts = bytes.rsplitn(2, |byte| *byte == separator);
     let last = parts.next()?;

@@ -1,6 +1,9 @@
 //! Runner of one map: requests jobs from the owner of the map, submits them, and reports their
 //! ends.
 //!
+//! The owner is either a connected `covey map`, or this node itself (`recorded`). Runner and owner
+//! refer to a job by its index in the map, while the cluster gives each submitted job a number.
+//!
 //! The runner requests a job only when there is room for it. The files of a map therefore need not
 //! fit into the content store at once, and memory does not grow with the number of inputs.
 
@@ -27,7 +30,8 @@ use super::{MapItemView, Maps};
 /// Default limit on the open jobs of a map. It is a tenth of the cluster's limit, and more than the
 /// CPUs of a hundred computers.
 const DEFAULT_MAX_OPEN: u16 = 2_000;
-/// Minimum interval between two rounds for changed tasks, of which there are thousands a second.
+/// Minimum interval between two rounds that changed tasks trigger. Tasks may change thousands of
+/// times a second.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Pause after a failed proposal.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
@@ -35,7 +39,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const SUBMISSION_SIZE: usize = 24 << 10;
 /// Size in bytes that a job adds to a submission besides [`NewTask::size`].
 const JOB_OVERHEAD: usize = 128;
-/// Number of events, those of a few rounds, after which the runner waits for a slow owner.
+/// Number of queued events at which the runner waits for a slow owner; enough for a few rounds.
 const EVENT_QUEUE_CAPACITY: usize = 16;
 
 /// Parameters of a [`MapRunner`].
@@ -114,7 +118,7 @@ impl JobSupply {
     /// Passes a requested job to the runner; `None` skips its index.
     pub(crate) fn send(&self, index: usize, job: Option<NewTask>) {
         // The queue holds all requested jobs, so this fails only for other jobs, or after the end.
-        drop(self.0.try_send((index, job)));
+        let _ = self.0.try_send((index, job));
     }
 }
 
@@ -177,7 +181,10 @@ impl MapRunner {
                 Some(group) => self.round(&group).await,
                 None => self.check_cancellation().await,
             }
-            if self.active_count() == 0 && self.missing.is_empty() && self.unrequested.is_empty() {
+
+            let is_finished =
+                self.active_count() == 0 && self.missing.is_empty() && self.unrequested.is_empty();
+            if is_finished {
                 return;
             }
 
@@ -185,6 +192,7 @@ impl MapRunner {
                 sleep_until(next_check).await;
                 task_changes?.changed().await.ok()
             };
+            let retry_at = self.retry_at.unwrap_or(next_check);
             tokio::select! {
                 job = self.supply.recv(), if !self.is_cancelled => {
                     if let Some((index, job)) = job {
@@ -193,7 +201,7 @@ impl MapRunner {
                 }
                 Some(()) = tasks_changed => {}
                 Ok(()) = self.cancellation.changed() => {}
-                () = sleep_until(self.retry_at.unwrap_or(next_check)), if self.retry_at.is_some() => {}
+                () = sleep_until(retry_at), if self.retry_at.is_some() => {}
                 changed = group_changes.changed() => if changed.is_err() {
                     return;
                 },
@@ -201,6 +209,7 @@ impl MapRunner {
         }
     }
 
+    /// Reports the jobs that have ended, submits the ready jobs, and requests new jobs.
     async fn round(&mut self, group: &RaftGroup) {
         while let Ok((index, job)) = self.supply.try_recv() {
             self.accept(index, job);
@@ -229,6 +238,7 @@ impl MapRunner {
         self.requested.len() + self.ready.len() + self.unconfirmed.len() + self.open.len()
     }
 
+    /// Asks the owner for as many jobs as there is room for.
     async fn request_jobs(&mut self) {
         let mut indexes = Vec::new();
         while self.active_count() < self.supply.max_capacity()
@@ -243,14 +253,16 @@ impl MapRunner {
         }
     }
 
+    /// Takes a job from the owner. It is ignored unless its index is still requested.
     fn accept(&mut self, index: usize, job: Option<NewTask>) {
-        if self.requested.remove(&index)
-            && let Some(job) = job
-        {
-            let map = Some(MapPosition { id: self.id, index, size: self.options.size });
-            self.ready
-                .push_back((index, NewTask { session: self.options.name.clone(), map, ..job }));
+        if !self.requested.remove(&index) {
+            return;
         }
+        let Some(job) = job else { return };
+
+        let map = Some(MapPosition { id: self.id, index, size: self.options.size });
+        let task = NewTask { session: self.options.name.clone(), map, ..job };
+        self.ready.push_back((index, task));
     }
 
     /// Drops the unsubmitted jobs once the map is cancelled, or its owner has gone.
@@ -272,9 +284,15 @@ impl MapRunner {
     /// Returns the index of a job of this map; `None` for any other task.
     fn index_of(&self, task: &Task) -> Option<usize> {
         let position = task.spec.map?;
-        (position.id == self.id && task.by == self.maps.node).then_some(position.index)
+        if position.id != self.id || task.by != self.maps.node {
+            return None;
+        }
+
+        Some(position.index)
     }
 
+    /// Removes and returns the open jobs that have ended. Jobs that have vanished become
+    /// unconfirmed.
     fn take_ended_jobs(&mut self, group: &RaftGroup) -> Vec<EndedJob> {
         let mut ended_jobs = Vec::new();
         let mut lost_indexes = Vec::new();
@@ -287,7 +305,7 @@ impl MapRunner {
                         }
                     }
                     // The job was evicted, or this is the state of another Raft group.
-                    Some(_) | None => lost_indexes.push(index),
+                    _ => lost_indexes.push(index),
                 }
             }
         });
@@ -299,6 +317,7 @@ impl MapRunner {
             self.open.remove(&index);
             self.unconfirmed.insert(index);
         }
+
         ended_jobs
     }
 
@@ -311,8 +330,8 @@ impl MapRunner {
         if self.is_cancelled {
             let jobs: Vec<u64> = self.open.values().copied().collect();
             // The latest jobs go first, or they would begin in the slots of the running jobs.
-            for jobs in jobs.rchunks(Tasks::MAX_SUBMISSION) {
-                let withdraw = TaskCommand::Withdraw { tasks: jobs.to_vec(), session: None };
+            for batch in jobs.rchunks(Tasks::MAX_SUBMISSION) {
+                let withdraw = TaskCommand::Withdraw { tasks: batch.to_vec(), session: None };
                 group.propose(withdraw, None, PROPOSE_TIMEOUT).await?;
             }
             return Ok(());
@@ -322,22 +341,28 @@ impl MapRunner {
         while !self.ready.is_empty() {
             self.submit(group).await?;
         }
+
         Ok(())
     }
 
     /// Looks up the jobs of the unconfirmed indexes, in a state that has all earlier submissions.
     async fn confirm(&mut self, group: &RaftGroup) -> Result<(), ProposeError> {
-        // A map can be cancelled without a majority.
+        // The empty read brings the local state up to date. An overlay, the state in which the
+        // survivor of two nodes goes on alone, needs no such read.
         if !group.has_overlay()
             && let Err(error) = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await
-            && (!self.is_cancelled || group.is_replaying())
         {
-            return Err(error);
+            // A map can be cancelled without a majority.
+            let can_use_local_state = self.is_cancelled && !group.is_replaying();
+            if !can_use_local_state {
+                return Err(error);
+            }
         }
 
         let mut indexes = mem::take(&mut self.unconfirmed);
         let mut found_jobs = Vec::new();
         group.read_tasks(|state| {
+            // If an index has several jobs, the newest one counts.
             for (job, task) in state.tasks().iter().rev() {
                 if job >= self.first_job
                     && let Some(index) = self.index_of(task)
@@ -348,6 +373,8 @@ impl MapRunner {
                 }
             }
         });
+
+        // The remaining indexes have no job, so they are requested from the owner again.
         if !self.is_cancelled {
             self.missing.append(&mut indexes);
         }
@@ -367,18 +394,22 @@ impl MapRunner {
 
         let (indexes, tasks): (Vec<usize>, Vec<NewTask>) = self.ready.drain(..).unzip();
         let equal_jobs = group.read_tasks(|state| state.tasks().successful_jobs(name, &tasks));
+
         // A job whose result files were evicted must run again.
         let candidates = equal_jobs.iter().flatten().copied().collect();
         let evicted_jobs = self.maps.jobs.without_files(candidates).await;
 
         let mut reused_jobs = Vec::new();
-        for ((index, task), job) in indexes.into_iter().zip(tasks).zip(equal_jobs) {
-            let job = job.filter(|job| !evicted_jobs.contains(job));
-            match group.read_tasks(|state| EndedJob::read(state, index, job?)) {
+        for ((index, task), equal_job) in indexes.into_iter().zip(tasks).zip(equal_jobs) {
+            let reusable_job = equal_job
+                .filter(|job| !evicted_jobs.contains(job))
+                .and_then(|job| group.read_tasks(|state| EndedJob::read(state, index, job)));
+            match reusable_job {
                 Some(ended_job) => reused_jobs.push(ended_job),
                 None => self.ready.push_back((index, task)),
             }
         }
+
         self.report_ends(reused_jobs).await;
     }
 
@@ -401,6 +432,7 @@ impl MapRunner {
                 self.report(MapEvent::Refused { indexes, error }).await;
                 return Ok(());
             }
+            // The jobs may have been accepted, so they are looked up before another submission.
             result => {
                 self.unconfirmed.extend(indexes);
                 return Err(result.err().unwrap_or(ProposeError::Unknown));
@@ -424,7 +456,7 @@ impl MapRunner {
 
     async fn report(&self, event: MapEvent) {
         // Sending fails only if the owner has gone, which cancels the map.
-        drop(self.events.send(event).await);
+        let _ = self.events.send(event).await;
     }
 }
 

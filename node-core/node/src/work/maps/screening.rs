@@ -1,4 +1,7 @@
-//! Check of the files that a job returned. The node that ran the job chose them, and may lie.
+//! Check of the files that a job returned.
+//!
+//! The node that ran the job chose these files, and may lie. They are therefore unpacked into a
+//! staging folder first, and `download` leaves out every entry that this module refuses.
 
 use std::{
     collections::BTreeMap,
@@ -15,6 +18,7 @@ use crate::work::jobs::matches_fetch;
 /// Entries that must not be delivered, by their paths in the staging folder, each with the reason.
 pub(super) type RefusedFiles = BTreeMap<PathBuf, &'static str>;
 
+/// State of a walk through a staging folder. All paths are relative to that folder.
 struct Screening {
     staged: Dir,
     patterns: Vec<Pattern>,
@@ -26,10 +30,16 @@ struct Screening {
 pub(super) fn screen(staging_folder: &Path, patterns: &[FetchPattern]) -> io::Result<RefusedFiles> {
     let staged = Dir::open_ambient_dir(staging_folder, ambient_authority())?;
     let patterns = patterns.iter().filter_map(|fetch| Pattern::new(&fetch.pattern).ok()).collect();
+
     let mut screening = Screening { staged, patterns, refused: RefusedFiles::new() };
     screening.check_folder(Path::new(""))?;
-    let in_staging = |(path, reason): (PathBuf, _)| (staging_folder.join(path), reason);
-    Ok(screening.refused.into_iter().map(in_staging).collect())
+
+    let refused = screening
+        .refused
+        .into_iter()
+        .map(|(path, reason)| (staging_folder.join(path), reason))
+        .collect();
+    Ok(refused)
 }
 
 impl Screening {
@@ -37,9 +47,12 @@ impl Screening {
     fn check_folder(&mut self, folder: &Path) -> io::Result<bool> {
         let mut has_accepted = false;
         let entries = self.staged.read_dir(Path::new(".").join(folder))?;
+
         for entry in entries.collect::<io::Result<Vec<_>>>()? {
             let path = folder.join(entry.file_name());
             let metadata = entry.metadata()?;
+
+            // A folder that matches no pattern is still needed if it contains a requested file.
             let leads_to_results = metadata.is_dir() && self.check_folder(&path)?;
             if !leads_to_results && !self.is_requested(&path) {
                 self.refused.insert(path, "it was not requested");
@@ -51,19 +64,22 @@ impl Screening {
                 has_accepted = true;
             }
         }
+
         Ok(has_accepted)
     }
 
     /// Returns `true` if a pattern matches `path`, or a folder above it.
     fn is_requested(&self, path: &Path) -> bool {
-        let mut paths = path.ancestors().filter(|path| !path.as_os_str().is_empty());
-        paths.any(|path| matches_fetch(&self.patterns, path))
+        path.ancestors()
+            .filter(|ancestor| !ancestor.as_os_str().is_empty())
+            .any(|ancestor| matches_fetch(&self.patterns, ancestor))
     }
 
     /// Returns `true` for a link to a requested file of the job. Any other link could name a file
     /// that the receiver has already, and a later job would be sent that file.
     fn is_link_to_result(&self, link: &Path) -> bool {
         let Ok(target) = self.staged.read_link_contents(link) else { return false };
+
         let mut resolved = link.parent().map(Path::to_owned).unwrap_or_default();
         let mut has_descended = false;
         for part in target.components() {
@@ -74,10 +90,16 @@ impl Screening {
                     has_descended = true;
                 }
                 // After a name, which may be a link, `..` can lead anywhere.
-                Component::ParentDir if !has_descended && resolved.pop() => {}
+                Component::ParentDir if !has_descended => {
+                    let has_parent = resolved.pop();
+                    if !has_parent {
+                        return false;
+                    }
+                }
                 Component::ParentDir | Component::RootDir | Component::Prefix(_) => return false,
             }
         }
+
         self.is_requested(&resolved) && self.staged.exists(link)
     }
 }

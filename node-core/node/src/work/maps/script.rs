@@ -1,5 +1,8 @@
 //! Replacement strings in code, such as the script of `sh -c`.
 //!
+//! A map runs one command for many arguments, and a replacement string such as `{}` marks where
+//! each argument goes. Arguments are often file names, which must never be run as code.
+//!
 //! An argument is never pasted into a script. It is assigned to a variable at the start of the
 //! script, where the quoting rules are known, and each replacement string becomes a reference to
 //! that variable. If [`ScriptScanner`] misjudges a script, the shell may split an argument into
@@ -44,6 +47,7 @@ enum ScriptContext {
 struct ScriptScanner {
     /// Open contexts, the innermost last.
     open: Vec<ScriptContext>,
+    /// Whether the scanner is inside a word, where `#` does not begin a comment.
     is_in_word: bool,
     /// `true` after `<<`, so that the next line begins a here-document.
     has_here_document: bool,
@@ -57,13 +61,16 @@ pub(super) fn parse_command(
     words: &[String],
     list_count: usize,
 ) -> Result<Vec<Template>, JobSetupError> {
-    let results = words.iter().map(|word| Template::parse(word, list_count));
-    let mut templates = results.collect::<Result<Vec<_>, JobSetupError>>()?;
-    for template in &mut templates {
+    let mut templates = Vec::new();
+    for word in words {
+        let mut template = Template::parse(word, list_count)?;
+        // At the start of a word, a file name such as `-r` would be read as an option.
         if let Some(TemplatePart::Value(placeholder)) = template.0.first_mut() {
             placeholder.guard_against_options();
         }
+        templates.push(template);
     }
+
     if has_windows_shell(words) || scripts(words).any(script_has_windows_shell) {
         return Err(JobSetupError(
             "this shell would run each argument as code: put the code into a file, as in \
@@ -71,13 +78,15 @@ pub(super) fn parse_command(
                 .to_owned(),
         ));
     }
+
     for (index, word) in words.iter().enumerate() {
         let Some(letters) = code_options(word) else { continue };
-        let code = find_code(words, index + 1, letters);
-        let Some(code) = code.and_then(|code| templates.get_mut(code)) else { continue };
+        let Some(code_index) = find_code(words, index + 1, letters) else { continue };
+        let Some(code) = templates.get_mut(code_index) else { continue };
+
         if SHELLS.contains(&program_name(word)) {
             *code = move_arguments_to_variables(code)?;
-        } else if code.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
+        } else if pastes_argument(code) {
             return Err(JobSetupError(format!(
                 "{{}} in the code of {word} would run each argument as code: put it after the code, \
                  and read it there as an argument, as in `python3 -c 'import sys; \
@@ -85,31 +94,45 @@ pub(super) fn parse_command(
             )));
         }
     }
+
     Ok(templates)
 }
 
-/// Refuses a line for a shell that passes a replacement string in code to another shell or an
-/// interpreter, as `python3 -c "print('{}')"` does. The outer shell would paste the argument there.
+/// Refuses a shell line that has a replacement string in the code for another shell or interpreter.
+///
+/// In `python3 -c "print('{}')"`, for example, the outer shell would paste the argument into the
+/// Python code.
 pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
     let line = line.replace(['|', '&', ';', '(', ')', '`'], " ");
     let words = shlex::split(&line).unwrap_or_default();
+
     for (index, word) in words.iter().enumerate() {
-        let code = code_options(word).and_then(|letters| find_code(&words, index + 1, letters));
-        let Some(code) = code.and_then(|code| words.get(code)) else { continue };
-        if Template::parse(code, 1)?.0.iter().any(|part| matches!(part, TemplatePart::Value(_))) {
+        let Some(letters) = code_options(word) else { continue };
+        let Some(code_index) = find_code(&words, index + 1, letters) else { continue };
+        let Some(code) = words.get(code_index) else { continue };
+
+        if pastes_argument(&Template::parse(code, 1)?) {
             return Err(JobSetupError(format!(
                 "{{}} in the code of {word} would run the name of each file as code: put it after \
                  the code, and read it there as an argument"
             )));
         }
     }
+
     Ok(())
+}
+
+/// Returns `true` if `template` inserts an argument as it is, without quoting it.
+fn pastes_argument(template: &Template) -> bool {
+    template.0.iter().any(|part| matches!(part, TemplatePart::Value(_)))
 }
 
 /// Returns the scripts that a command passes to POSIX shells.
 fn scripts(words: &[String]) -> impl Iterator<Item = &str> {
-    let shells = words.iter().enumerate().filter(|(_, word)| SHELLS.contains(&program_name(word)));
-    shells
+    words
+        .iter()
+        .enumerate()
+        .filter(|(_, word)| SHELLS.contains(&program_name(word)))
         .filter_map(move |(index, _)| words.get(find_code(words, index + 1, "c")?))
         .map(String::as_str)
 }
@@ -119,7 +142,8 @@ fn scripts(words: &[String]) -> impl Iterator<Item = &str> {
 fn script_has_windows_shell(script: &str) -> bool {
     let script = script.replace("\\\n", "").replace(['"', '\''], "");
     script.split(['|', '&', ';', '(', ')', '`', '\n']).any(|command| {
-        has_windows_shell(&command.split_whitespace().map(str::to_owned).collect::<Vec<_>>())
+        let words: Vec<String> = command.split_whitespace().map(str::to_owned).collect();
+        has_windows_shell(&words)
     })
 }
 
@@ -130,11 +154,13 @@ fn script_has_windows_shell(script: &str) -> bool {
 /// follows.
 fn has_windows_shell(words: &[String]) -> bool {
     let words: Vec<String> = words.iter().map(|word| word.to_lowercase()).collect();
+
     words.iter().enumerate().any(|(index, program)| {
         let arguments = words.get(index + 1..).unwrap_or_default();
         let has_text = arguments.iter().any(|word| !word.starts_with(['-', '{', '<', '>']));
+
         match program_name(program) {
-            // Its options need no spaces, as in `/d/ctype`.
+            // The options of `cmd` need no spaces between them, as in `/d/ctype`.
             "cmd" if index == 0 => arguments.iter().any(|word| word.starts_with('/')),
             "cmd" => arguments
                 .iter()
@@ -148,8 +174,11 @@ fn has_windows_shell(words: &[String]) -> bool {
     })
 }
 
-/// Returns `true` for `-command` and `false` for `-file`, also if abbreviated; `None` if the options
-/// end before either. A later `-file`, as in `dir -file`, is part of the code.
+/// Returns whether PowerShell is given code (`-command`) or a script file (`-file`), or `None` if
+/// its options include neither.
+///
+/// Options may be abbreviated. The first of the two decides, because a later `-file`, as in
+/// `dir -file`, is part of the code.
 fn powershell_takes_code(arguments: &[String]) -> Option<bool> {
     let mut may_be_value = false;
     for word in arguments {
@@ -158,9 +187,12 @@ fn powershell_takes_code(arguments: &[String]) -> Option<bool> {
             if "commandwithargs".starts_with(option) || option == "cwa" {
                 return Some(true);
             }
+
             if "file".starts_with(option) {
                 return Some(false);
             }
+
+            // Switches such as `-noprofile` take no value; any other option may.
             may_be_value = !option.starts_with("no") && !matches!(option, "sta" | "mta");
         } else if may_be_value {
             may_be_value = false;
@@ -168,6 +200,7 @@ fn powershell_takes_code(arguments: &[String]) -> Option<bool> {
             break;
         }
     }
+
     None
 }
 
@@ -181,8 +214,12 @@ fn program_name(word: &str) -> &str {
 /// interpreter.
 fn code_options(word: &str) -> Option<&'static str> {
     let name = program_name(word);
-    let interpreter = INTERPRETERS.iter().find(|(interpreter_name, _)| *interpreter_name == name);
-    interpreter.map(|(_, letters)| *letters).or(SHELLS.contains(&name).then_some("c"))
+    if SHELLS.contains(&name) {
+        return Some("c");
+    }
+
+    let (_, letters) = INTERPRETERS.into_iter().find(|(interpreter, _)| *interpreter == name)?;
+    Some(letters)
 }
 
 /// Returns the index of the word with an interpreter's code, which is the first word after the
@@ -190,16 +227,23 @@ fn code_options(word: &str) -> Option<&'static str> {
 fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
     let mut rest = words.iter().enumerate().skip(first);
     let mut has_code = false;
+
     while let Some((index, word)) = rest.next() {
-        let Some(flags) = word.strip_prefix(['-', '+']) else { return has_code.then_some(index) };
+        let Some(flags) = word.strip_prefix(['-', '+']) else {
+            // This is the first word after the options.
+            return if has_code { Some(index) } else { None };
+        };
+
         let is_short = flags.chars().all(|c| c.is_ascii_alphanumeric());
         has_code |= is_short && flags.contains(|c| letters.contains(c));
         has_code |= matches!(flags, "-eval" | "-print" | "-command");
+
         // Skip the value of an option that takes one, as in `-euo pipefail`.
         if (is_short && flags.ends_with(['o', 'O', 'W', 'X'])) || flags == "-rcfile" {
             rest.next();
         }
     }
+
     None
 }
 
@@ -209,6 +253,7 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
     let mut scanner = ScriptScanner::default();
     let mut body = Template::default();
     let mut variables = Vec::new();
+
     for part in &script.0 {
         let TemplatePart::Value(mut placeholder) = *part else {
             if let TemplatePart::Text(text) = part {
@@ -217,6 +262,8 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
             body.0.push(part.clone());
             continue;
         };
+
+        // The reference needs double quotes, so that the shell does not split the argument.
         scanner.is_in_word = true;
         let quote = match scanner.open.last() {
             Some(ScriptContext::SingleQuotes | ScriptContext::HereDocument) => {
@@ -238,19 +285,26 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
             )
             | None => "\"",
         };
+
+        // At the start of a word, a file name such as `-r` would be read as an option.
         if let Some(TemplatePart::Text(before)) = body.0.last() {
-            let before =
-                if quote.is_empty() { before.strip_suffix('"') } else { Some(before.as_str()) };
-            if before.is_some_and(|text| text.ends_with(char::is_whitespace)) {
+            let is_already_quoted = quote.is_empty();
+            let before_word =
+                if is_already_quoted { before.strip_suffix('"') } else { Some(before.as_str()) };
+            if before_word.is_some_and(|text| text.ends_with(char::is_whitespace)) {
                 placeholder.guard_against_options();
             }
         }
+
+        // Equal replacement strings share one variable.
         if !variables.contains(&placeholder) {
             variables.push(placeholder);
         }
         let number = 1 + variables.iter().take_while(|variable| **variable != placeholder).count();
         body.push_text(&format!("{quote}${{covey_{number}}}{quote}"));
     }
+
+    // Put the assignments in front of the script.
     let mut rewritten_script = Template::default();
     for (index, placeholder) in variables.into_iter().enumerate() {
         rewritten_script.push_text(&format!("covey_{}=", index + 1));
@@ -258,10 +312,12 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
         rewritten_script.push_text("; ");
     }
     rewritten_script.0.extend(body.0);
+
     Ok(rewritten_script)
 }
 
 impl ScriptScanner {
+    /// Advances over the next piece of the script.
     fn scan(&mut self, text: &str) {
         let mut rest = text.as_bytes();
         while let Some(first) = rest.first() {
@@ -311,6 +367,7 @@ impl ScriptScanner {
             (_, [b'\n', ..]) if self.has_here_document => (1, &[HereDocument]),
             _ => (1, &[]),
         };
+
         self.open.extend(new_contexts);
         length
     }

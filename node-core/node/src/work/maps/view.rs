@@ -1,4 +1,9 @@
 //! Progress of maps, derived from the jobs in the cluster state and the records of this node.
+//!
+//! A map is a set of jobs that were started together, one for each input. Every node sees the jobs
+//! that have been submitted so far. If this node keeps a record of the map, it also knows the
+//! remaining inputs and whether the results have been saved; otherwise the view is built from the
+//! jobs alone.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -23,7 +28,7 @@ pub struct MapView {
     pub kind: MapKind,
     /// Given name, or else the name of the program.
     pub name: String,
-    /// Command line; of the first job, unless the panel of this node started the map.
+    /// Command line of the map if this node's panel started it, or else of its first job.
     pub command: String,
     /// Number of jobs, each of which is counted in one of the following fields.
     pub total: usize,
@@ -83,10 +88,18 @@ pub struct MapItemView {
 /// Jobs of one map.
 pub(super) struct MapJobs<'a> {
     kind: MapKind,
+    /// Time at which the map was started.
     at: Wall,
-    /// Latest job of each index, with its number.
-    jobs: BTreeMap<usize, (u64, &'a Task)>,
+    /// Latest job for each input, by the index of the input.
+    jobs: BTreeMap<usize, SubmittedJob<'a>>,
+    /// This node's record of the map, if it has one.
     record: Option<&'a MapRecord>,
+}
+
+/// Job of a map as it appears in the cluster state.
+struct SubmittedJob<'a> {
+    number: u64,
+    task: &'a Task,
 }
 
 /// Groups the jobs of the cluster and the records of this node into maps, by id. A map without
@@ -103,6 +116,7 @@ pub(super) fn collect<'a>(
             MapJobs { kind, at: Wall(*id), jobs: BTreeMap::new(), record: Some(record) },
         );
     }
+
     let mut workflow_ids = BTreeMap::<&Name, u64>::new();
     for (job, task) in state.tasks().iter().filter(|(_, task)| task.spec.queue.is_job()) {
         let workflow =
@@ -114,15 +128,25 @@ pub(super) fn collect<'a>(
             (None, Some(name)) => (*workflow_ids.entry(name).or_insert(job), MapKind::Workflow),
             (None, None) => (job, MapKind::Job),
         };
+
         // Schedules and workflows list their ended jobs themselves.
         if task.is_over() && matches!(kind, MapKind::Schedule | MapKind::Workflow) {
             continue;
         }
-        let new_map = || MapJobs { kind, at: task.at, jobs: BTreeMap::new(), record: None };
-        let map = maps.entry(id).or_insert_with(new_map);
-        let index = task.spec.map.map_or(map.jobs.len(), |position| position.index);
-        map.jobs.insert(index, (job, task));
+
+        let map = maps.entry(id).or_insert_with(|| MapJobs {
+            kind,
+            at: task.at,
+            jobs: BTreeMap::new(),
+            record: None,
+        });
+        let index = match task.spec.map {
+            Some(position) => position.index,
+            None => map.jobs.len(),
+        };
+        map.jobs.insert(index, SubmittedJob { number: job, task });
     }
+
     maps
 }
 
@@ -139,6 +163,7 @@ pub(super) fn list(maps: &BTreeMap<u64, MapJobs<'_>>) -> Vec<MapView> {
             views.push(map.view(*id));
         }
     }
+
     views
 }
 
@@ -160,25 +185,42 @@ impl MapItemView {
             }
             TaskState::Ended { agent, .. } => (TaskPhase::Done, agent.as_ref()),
         };
+
+        // A job is assigned to a node, whose id takes the place of the agent's name.
         let node = agent.and_then(|agent| agent.as_str().parse().ok());
-        let note =
-            failure.filter(|_| state == TaskPhase::Failed).map(|reason| reason.as_str().to_owned());
+        let note = match failure {
+            Some(reason) if state == TaskPhase::Failed => Some(reason.as_str().to_owned()),
+            _ => None,
+        };
+
         Self { label, state, job: Some(job), node, note }
+    }
+}
+
+impl SubmittedJob<'_> {
+    /// Returns the view of this job, with an empty label.
+    fn item(&self) -> MapItemView {
+        MapItemView::of_job(String::new(), self.number, self.task)
     }
 }
 
 impl MapJobs<'_> {
     /// Returns the numbers of the jobs that have not ended.
     pub(super) fn open_jobs(&self) -> Vec<u64> {
-        self.jobs.values().filter(|(_, task)| !task.is_over()).map(|(job, _)| *job).collect()
+        self.jobs.values().filter(|job| !job.task.is_over()).map(|job| job.number).collect()
     }
 
     /// Returns the node that may submit further jobs of a map without a record on this node.
     pub(super) fn pending_submitter(&self) -> Option<NodeId> {
+        if self.record.is_some() {
+            return None;
+        }
+
         // A resumed map submits earlier indexes again, so the latest job shows the progress.
-        let (_, task) = self.jobs.values().max_by_key(|(job, _)| *job)?;
-        let position = task.spec.map.filter(|_| self.record.is_none())?;
-        (position.index.saturating_add(1) < position.size).then_some(task.by)
+        let latest = self.jobs.values().max_by_key(|job| job.number)?;
+        let position = latest.task.spec.map?;
+        let has_more_inputs = position.index.saturating_add(1) < position.size;
+        if has_more_inputs { Some(latest.task.by) } else { None }
     }
 
     /// Returns the jobs that need attention first: failed, renamed, running, and then the rest.
@@ -187,90 +229,105 @@ impl MapJobs<'_> {
         items.sort_by_key(|(_, item)| {
             (item.state != TaskPhase::Failed, item.note.is_none(), item.state != TaskPhase::Running)
         });
-        let with_label =
-            |(index, item): (usize, MapItemView)| MapItemView { label: self.label(index), ..item };
-        items.into_iter().take(MAX_ROWS).map(with_label).collect()
+
+        items
+            .into_iter()
+            .take(MAX_ROWS)
+            .map(|(index, item)| MapItemView { label: self.label(index), ..item })
+            .collect()
     }
 
     fn is_open(&self) -> bool {
         match self.record {
             Some(record) => record.is_open(),
-            None => self.jobs.values().any(|(_, task)| !task.is_over()),
+            None => self.jobs.values().any(|job| !job.task.is_over()),
         }
     }
 
     fn label(&self, index: usize) -> String {
         match (self.record, self.jobs.get(&index)) {
             (Some(record), _) => record.plan.label(index),
-            (None, Some((_, task))) => command_line(task),
+            (None, Some(job)) => command_line(job.task),
             (None, None) => String::new(),
         }
     }
 
     /// Returns the known jobs with their indexes. Their labels may be empty.
     fn items(&self) -> Vec<(usize, MapItemView)> {
-        let of_job = |(job, task): &(u64, &Task)| MapItemView::of_job(String::new(), *job, task);
         let Some(record) = self.record else {
-            return self.jobs.iter().map(|(index, job)| (*index, of_job(job))).collect();
+            return self.jobs.iter().map(|(index, job)| (*index, job.item())).collect();
         };
-        let open_item = |index: usize| {
-            match self.jobs.get(&index).filter(|(job, _)| *job >= record.first_job).map(of_job) {
-                // The results are still on their way to the folder.
-                Some(item) if item.state == TaskPhase::Done => {
-                    let note = Some("saving the results".to_owned());
-                    MapItemView { state: TaskPhase::Running, note, ..item }
-                }
-                Some(item) => item,
-                None => MapItemView::without_job(String::new(), TaskPhase::Queued),
-            }
+
+        let mut items = Vec::new();
+        for (index, outcome) in record.outcomes.iter().enumerate() {
+            let item = match outcome {
+                Some(outcome) => outcome.clone(),
+                None => self.open_item(record, index),
+            };
+            items.push((index, item));
+        }
+
+        items
+    }
+
+    /// Returns the view of an input for which `record` has no outcome yet.
+    fn open_item(&self, record: &MapRecord, index: usize) -> MapItemView {
+        // A job from before the map was resumed says nothing about the current run.
+        let item = match self.jobs.get(&index) {
+            Some(job) if job.number >= record.first_job => job.item(),
+            _ => return MapItemView::without_job(String::new(), TaskPhase::Queued),
         };
-        let outcomes = record.outcomes.iter().cloned().enumerate();
-        outcomes
-            .map(|(index, outcome)| (index, outcome.unwrap_or_else(|| open_item(index))))
-            .collect()
+
+        if item.state == TaskPhase::Done {
+            // The results are still on their way to the folder.
+            let note = Some("saving the results".to_owned());
+            return MapItemView { state: TaskPhase::Running, note, ..item };
+        }
+
+        item
     }
 
     /// Returns the number of jobs that a map without a record has not submitted.
     fn unsubmitted_count(&self) -> usize {
-        let last = self.jobs.values().next_back().and_then(|(_, task)| task.spec.map);
-        let last = last.filter(|_| self.record.is_none());
-        last.map_or(0, |last| last.size.saturating_sub(last.index).saturating_sub(1))
+        if self.record.is_some() {
+            return 0;
+        }
+
+        let Some(last_job) = self.jobs.values().next_back() else { return 0 };
+        let Some(position) = last_job.task.spec.map else { return 0 };
+        position.size.saturating_sub(position.index).saturating_sub(1)
     }
 
-    /// Returns `true` if the unsubmitted jobs of an ended map were dropped. Those of a map with a
-    /// name may instead have succeeded in an earlier run.
+    /// Returns `true` if the unsubmitted jobs of an ended map were dropped. A named map never
+    /// counts, because its missing jobs may have succeeded in an earlier run.
     fn has_stopped_early(&self) -> bool {
-        self.jobs.values().any(|(_, task)| task.spec.session.is_none() && task.failure().is_some())
+        self.jobs
+            .values()
+            .any(|job| job.task.spec.session.is_none() && job.task.failure().is_some())
     }
 
     /// Estimates the time left from the mean duration of the successful jobs. A running job counts
     /// as half done.
     fn remaining_ms(&self, queued: usize, running: usize) -> Option<u64> {
-        let results = self.jobs.values().filter_map(|(_, task)| task.job_result());
-        let durations: Vec<u64> = results
+        let durations: Vec<u64> = self
+            .jobs
+            .values()
+            .filter_map(|job| job.task.job_result())
             .filter(|result| result.exit.is_success())
             .map(|result| result.took_ms)
             .collect();
+
         let mean = durations.iter().sum::<u64>().checked_div(durations.len() as u64)?;
-        let halves = (queued as u64).saturating_mul(2).saturating_add(running as u64);
-        mean.saturating_mul(halves).checked_div(2 * running as u64)
+        let half_jobs_left = (queued as u64).saturating_mul(2).saturating_add(running as u64);
+        // The remaining work is assumed to run with as many parallel jobs as now.
+        mean.saturating_mul(half_jobs_left).checked_div(2 * running as u64)
     }
 
     fn view(&self, id: u64) -> MapView {
         let items = self.items();
         let count = |state: TaskPhase| items.iter().filter(|(_, item)| item.state == state).count();
-        let mut running = BTreeMap::<NodeId, usize>::new();
-        for (_, item) in items.iter().filter(|(_, item)| item.state == TaskPhase::Running) {
-            if let Some(node) = item.node {
-                // A job whose results are being saved has already passed its CPU to the next job.
-                *running.entry(node).or_default() += usize::from(item.note.is_none());
-            }
-        }
-        // A computer stays listed until the results of its last job are saved.
-        for jobs in running.values_mut() {
-            *jobs = (*jobs).max(1);
-        }
 
+        // Jobs that were not submitted are either still to come, or were dropped after a failure.
         let (pending, dropped) = if self.is_open() {
             (self.unsubmitted_count(), 0)
         } else if self.has_stopped_early() {
@@ -283,29 +340,60 @@ impl MapJobs<'_> {
         let plan = self.record.map(|record| &record.plan);
         let (name, command) = match (plan, self.jobs.values().next()) {
             (Some(plan), _) => (plan.name.as_ref(), plan.line.clone()),
-            (None, Some((_, task))) => (task.spec.session.as_ref(), command_line(task)),
+            (None, Some(job)) => (job.task.spec.session.as_ref(), command_line(job.task)),
             (None, None) => (None, String::new()),
         };
-        let is_renamed = |item: &MapItemView| item.state == TaskPhase::Done && item.note.is_some();
+        let name = match name {
+            Some(name) => name.to_string(),
+            None => program_name(&command),
+        };
+
+        // A successful job has a note only if its results were renamed.
+        let renamed = items
+            .iter()
+            .filter(|(_, item)| item.state == TaskPhase::Done && item.note.is_some())
+            .count();
+
         MapView {
             id,
             kind: self.kind,
-            name: name.map_or_else(|| program_name(&command), ToString::to_string),
+            name,
             command,
             total: items.len().saturating_add(pending + dropped),
             succeeded: count(TaskPhase::Done),
             failed: count(TaskPhase::Failed),
             cancelled: count(TaskPhase::Cancelled).saturating_add(dropped),
             queued,
-            running,
+            running: running_by_node(&items),
             at: self.at,
             remaining_ms: self.remaining_ms(queued, count(TaskPhase::Running)),
             results: plan.and_then(|plan| Some(plan.results.as_ref()?.display().to_string())),
-            renamed: items.iter().filter(|(_, item)| is_renamed(item)).count(),
+            renamed,
             can_resume: self.record.is_some_and(MapRecord::can_resume),
             can_repeat: self.record.is_some_and(MapRecord::can_repeat),
         }
     }
+}
+
+/// Counts the running jobs on each computer.
+fn running_by_node(items: &[(usize, MapItemView)]) -> BTreeMap<NodeId, usize> {
+    let mut running = BTreeMap::<NodeId, usize>::new();
+    for (_, item) in items {
+        if item.state == TaskPhase::Running
+            && let Some(node) = item.node
+        {
+            // A job whose results are being saved has already passed its CPU to the next job.
+            let uses_cpu = item.note.is_none();
+            *running.entry(node).or_default() += usize::from(uses_cpu);
+        }
+    }
+
+    // A computer stays listed until the results of its last job are saved.
+    for jobs in running.values_mut() {
+        *jobs = (*jobs).max(1);
+    }
+
+    running
 }
 
 fn command_line(task: &Task) -> String {
@@ -335,7 +423,8 @@ mod tests {
         let context = ApplyContext { clock: 1, by: node, at: Wall(7) };
         let mut tasks = Tasks::default();
         tasks.apply(context, TaskCommand::Submit(vec![job]), &mut Vec::new()).unwrap();
-        let jobs = tasks.iter().enumerate().collect();
+        let jobs =
+            tasks.iter().map(|(number, task)| SubmittedJob { number, task }).enumerate().collect();
 
         let view = MapJobs { kind: MapKind::Map, at: Wall(7), jobs, record: None }.view(7);
 

@@ -12,12 +12,19 @@ pub(crate) fn has_battery() -> bool {
 /// Mice and headsets have the scope `Device`, and an uninterruptible power supply has the type
 /// `UPS` or that scope. The battery of a laptop has the scope `System`, or none.
 fn has_battery_in(supplies: &Path) -> bool {
-    fs::read_dir(supplies).into_iter().flatten().flatten().any(|supply| {
-        let has = |attribute: &str, value: &str| {
-            fs::read_to_string(supply.path().join(attribute)).is_ok_and(|text| text.trim() == value)
-        };
-        has("type", "Battery") && !has("scope", "Device") && !has("present", "0")
+    let Ok(entries) = fs::read_dir(supplies) else { return false };
+
+    entries.flatten().any(|entry| {
+        let supply = entry.path();
+        has_attribute(&supply, "type", "Battery")
+            && !has_attribute(&supply, "scope", "Device")
+            && !has_attribute(&supply, "present", "0")
     })
+}
+
+/// Returns `true` if the `attribute` of a power supply is readable and has this `value`.
+fn has_attribute(supply: &Path, attribute: &str, value: &str) -> bool {
+    fs::read_to_string(supply.join(attribute)).is_ok_and(|text| text.trim() == value)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::{future::pending, time::Duration};
 
 use futures::StreamExt as _;
 use tokio::time::{MissedTickBehavior, interval};
-use zbus::{Connection, Message, Proxy, proxy::SignalStream, zvariant::OwnedFd};
+use zbus::{Connection, Proxy, proxy::SignalStream, zvariant::OwnedFd};
 
 use super::transition;
 use crate::{
@@ -43,12 +43,14 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
         let path = "/org/freedesktop/login1";
         let manager = Proxy::new(&bus, name, path, "org.freedesktop.login1.Manager").await?;
         let logind = Logind { manager, base, jobs };
+
         tokio::select! {
             result = logind.follow_sleep() => result,
             result = logind.follow_shutdown() => result,
             result = logind.follow_jobs() => result,
         }
     };
+
     if let Err(error) = Box::pin(run).await {
         tracing::info!(%error, "sleep and shutdown are not announced");
     }
@@ -58,9 +60,13 @@ impl Logind {
     /// Hands the agents over before each sleep, and reports the sleep and the resume to the node.
     async fn follow_sleep(&self) -> zbus::Result<()> {
         let mut signals = self.manager.receive_signal("PrepareForSleep").await?;
+
         loop {
             let lock = self.inhibit("sleep", "delay", "Hands agents over").await;
             wait_for(&mut signals, Stage::Begins).await?;
+
+            // Dropping the lock lets the computer sleep. If the sleep ends or is cancelled before
+            // that, the rest of the hand-over is abandoned.
             let prepare = async {
                 transition::suspend(&self.base, self.hand_over_limit().await).await;
                 drop(lock);
@@ -70,6 +76,7 @@ impl Logind {
                 result = wait_for(&mut signals, Stage::Ends) => result?,
                 () = prepare => {}
             }
+
             transition::resume(&self.base).await;
         }
     }
@@ -80,9 +87,12 @@ impl Logind {
         let mut signals = self.manager.receive_signal("PrepareForShutdown").await?;
         let _lock = self.inhibit("shutdown", "delay", "Hands agents over").await;
         wait_for(&mut signals, Stage::Begins).await?;
+
         transition::hand_over(&self.base, self.hand_over_limit().await).await;
         let stop = DriverRequest::Stop { reason: "the computer shuts down".to_owned() };
         self.base.requests.send(stop).await;
+
+        // Keep the lock until the stopping node aborts this task.
         pending().await
     }
 
@@ -90,6 +100,7 @@ impl Logind {
     async fn follow_jobs(&self) -> zbus::Result<()> {
         let mut checks = interval(JOB_CHECK_INTERVAL);
         checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         // `Some(None)` marks a refused lock, which is not requested again until the jobs have
         // ended.
         let mut lock: Option<Option<OwnedFd>> = None;
@@ -125,12 +136,15 @@ enum Stage {
     Ends,
 }
 
+/// Skips signals until one announces `stage`.
 async fn wait_for(signals: &mut SignalStream<'_>, stage: Stage) -> zbus::Result<()> {
-    let is_beginning = |signal: Message| signal.body().deserialize::<bool>();
     while let Some(signal) = signals.next().await {
-        if is_beginning(signal)? == (stage == Stage::Begins) {
+        let is_beginning = signal.body().deserialize::<bool>()?;
+        let announced = if is_beginning { Stage::Begins } else { Stage::Ends };
+        if announced == stage {
             return Ok(());
         }
     }
+
     Err(zbus::Error::Failure("the system bus has closed".to_owned()))
 }

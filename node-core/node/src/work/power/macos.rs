@@ -37,7 +37,9 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
     // The system's thread waits while the queue is full.
     let (sender, mut events) = mpsc::channel(1);
     let (_following, aborted) = oneshot::channel::<()>();
-    // Both the start and the end of the registration block.
+
+    // Registering and unregistering both block, so a thread holds the registration until this task
+    // drops `_following`.
     let register = move || match Naptime::new(PowerListener(sender)) {
         Ok(_registration) => {
             let _aborted = aborted.blocking_recv();
@@ -47,14 +49,16 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
     if let Err(error) = thread::Builder::new().name("power".to_owned()).spawn(register) {
         tracing::warn!(%error, "sleep is not announced");
     }
+
     while let Some(event) = events.recv().await {
         match event {
             PowerEvent::Idle(reply) => {
-                let _unheard = reply.send(if jobs.is_any_running() {
+                let response = if jobs.is_any_running() {
                     SleepQueryResponse::Deny
                 } else {
                     SleepQueryResponse::Allow
-                });
+                };
+                let _ = reply.send(response);
             }
             PowerEvent::Sleep(delay) => {
                 transition::suspend(&base, HAND_OVER_TIMEOUT).await;
@@ -84,6 +88,7 @@ impl EventHandler for PowerListener {
     }
 
     fn wake(&mut self) {
-        let _node_stopped = self.0.blocking_send(PowerEvent::Wake);
+        // A closed queue means that the node has stopped.
+        let _ = self.0.blocking_send(PowerEvent::Wake);
     }
 }

@@ -14,6 +14,7 @@ const FLUSH_DELAY: Duration = Duration::from_millis(100);
 pub(super) async fn suspend(base: &Base, limit: Duration) {
     tracing::info!("computer is about to sleep");
     hand_over(base, limit).await;
+
     report(base, Input::Suspending).await;
     sleep(FLUSH_DELAY).await;
 }
@@ -26,6 +27,7 @@ pub(super) async fn resume(base: &Base) {
 /// Hands over the agents and the Raft vote of this node, for at most `limit`.
 pub(super) async fn hand_over(base: &Base, limit: Duration) {
     let Base { id: own_id, requests, consensus, .. } = base;
+
     let command = Command::HandOver { before: HandOverReason::Sleep, limit };
     let agent_hand_over =
         requests.request(|reply| DriverRequest::Command { actor: *own_id, command, reply });
@@ -34,11 +36,14 @@ pub(super) async fn hand_over(base: &Base, limit: Duration) {
             group.leave_temporarily(limit).await;
         }
     };
+
     // The computer sleeps whatever the outcome. Agents that remain fail over as usual.
-    drop(timeout(limit, futures::future::join(agent_hand_over, vote_hand_over)).await);
+    if timeout(limit, futures::future::join(agent_hand_over, vote_hand_over)).await.is_err() {
+        tracing::warn!(?limit, "hand-over before sleep or shutdown timed out");
+    }
 }
 
 async fn report(base: &Base, input: Input) {
     // A closed queue means that the node has stopped.
-    drop(base.inputs.send(input).await);
+    let _ = base.inputs.send(input).await;
 }

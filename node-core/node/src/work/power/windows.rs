@@ -1,7 +1,7 @@
 //! Sleep, log-off, shutdown and battery on Windows (Microsoft, *System Power Management Events*).
 //!
 //! The system announces these events to windows, and waits while a window handles the message. The
-//! process therefore has one, without a size.
+//! process therefore opens an invisible window of size zero.
 
 use std::{
     sync::{LazyLock, mpsc},
@@ -29,7 +29,7 @@ const SLEEP_TIMEOUT: Duration = Duration::from_millis(1_500);
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
 /// Timeout of a hand-over before a shutdown; leaves the rest of the delay to the stop.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
-/// Interval of the checks for running jobs; a computer is idle for a minute or more before it sleeps.
+/// Interval between checks for running jobs; a computer idles at least a minute before it sleeps.
 const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Capacity of the queue of announcements: one of each kind. A full queue drops the oldest.
 const QUEUE_CAPACITY: usize = 3;
@@ -62,6 +62,7 @@ pub(super) async fn follow(base: Base, jobs: Jobs) {
     tokio::join!(follow_announcements(&base), follow_jobs(&jobs));
 }
 
+/// Hands the agents over before each sleep, and stops the node at a log-off or shutdown.
 async fn follow_announcements(base: &Base) {
     let mut events = ANNOUNCEMENTS.subscribe();
     loop {
@@ -75,6 +76,7 @@ async fn follow_announcements(base: &Base) {
             Err(_lagged) => {}
         }
     }
+
     transition::hand_over(base, SHUTDOWN_TIMEOUT).await;
     base.requests.send(DriverRequest::Stop { reason: "the computer shuts down".to_owned() }).await;
 }
@@ -85,20 +87,24 @@ async fn follow_jobs(jobs: &Jobs) {
         while !jobs.is_any_running() {
             sleep(JOB_CHECK_INTERVAL).await;
         }
+
+        // A request to stay awake belongs to the thread that makes it, so a thread holds it until
+        // `_running` is dropped at the end of this iteration.
         let (_running, ended) = oneshot::channel::<()>();
-        // The request belongs to the thread that makes it.
         drop(spawn_blocking(move || match keepawake::Builder::default().idle(true).create() {
             Ok(_request) => {
                 let _ended = ended.blocking_recv();
             }
             Err(error) => tracing::warn!(%error, "computer may sleep during a job"),
         }));
+
         while jobs.is_any_running() {
             sleep(JOB_CHECK_INTERVAL).await;
         }
     }
 }
 
+/// Opens the invisible window and runs its message loop on the current thread.
 fn run_window() {
     /// `WS_POPUP | WS_DISABLED`: no frame, and no input.
     const STYLE: u32 = 0x8800_0000;
@@ -120,21 +126,27 @@ fn on_message(message: u32, parameter: usize) -> Option<isize> {
     const PBT_APMSUSPEND: usize = 0x4;
     const PBT_APMRESUMEAUTOMATIC: usize = 0x12;
 
+    // Sending an announcement fails only if no node is listening, so errors are ignored.
     match (message, parameter) {
         (WM_POWERBROADCAST, PBT_APMSUSPEND) => {
             let (delay, handed_over) = mpsc::sync_channel(0);
-            drop(ANNOUNCEMENTS.send(PowerMessage::Sleep(delay)));
-            let _sleeps_anyway = handed_over.recv_timeout(2 * SLEEP_TIMEOUT);
+            let _ = ANNOUNCEMENTS.send(PowerMessage::Sleep(delay));
+            // The computer sleeps whether or not the hand-over ends in time.
+            let _ = handed_over.recv_timeout(2 * SLEEP_TIMEOUT);
         }
-        (WM_POWERBROADCAST, PBT_APMRESUMEAUTOMATIC) => drop(ANNOUNCEMENTS.send(PowerMessage::Wake)),
+        (WM_POWERBROADCAST, PBT_APMRESUMEAUTOMATIC) => {
+            let _ = ANNOUNCEMENTS.send(PowerMessage::Wake);
+        }
         (WM_ENDSESSION, 1..) => {
-            drop(ANNOUNCEMENTS.send(PowerMessage::Shutdown));
-            // The system kills the process on return; it exits by itself once its node has stopped.
+            let _ = ANNOUNCEMENTS.send(PowerMessage::Shutdown);
+            // The system kills the process when this function returns. Waiting lets the process
+            // exit by itself, once its node has stopped.
             thread::sleep(SHUTDOWN_DELAY);
         }
         // `taskkill` asks all windows of a process to close.
         (WM_CLOSE, _) => return Some(0),
         _ => {}
     }
+
     None
 }

@@ -1,4 +1,8 @@
 //! Planned times of a schedule: cron line, time zone, and rule for missed runs.
+//!
+//! A *planned time* is a moment that matches the cron line. It is *decided* once the cluster has
+//! recorded it as run or as missed. From the latest decided time and the clock, this module
+//! computes what `trigger` has to propose next.
 
 use std::time::Duration;
 
@@ -60,19 +64,26 @@ fn without_full_stop(error: &CronError) -> String {
 /// Returns `true` if a day must match the day of the month and the day of the week. As in Vixie
 /// cron, either is enough unless one of the two fields begins with `*`, as `*/2` does.
 fn needs_both_days(line: &str) -> bool {
-    let fields = line.split_whitespace().rev();
-    fields.step_by(2).take(2).any(|field| field.starts_with('*'))
+    // The fields are counted from the end, because a line may begin with a field for seconds.
+    let fields: Vec<&str> = line.split_whitespace().rev().collect();
+    let day_of_week = fields.first().copied().unwrap_or_default();
+    let day_of_month = fields.get(2).copied().unwrap_or_default();
+
+    day_of_week.starts_with('*') || day_of_month.starts_with('*')
 }
 
 impl Calendar {
     /// Parses a cron line and the name of a time zone.
     pub(crate) fn new(line: &str, zone: &str) -> Result<Self, CalendarError> {
-        let parsed_zone: Option<Tz> = zone.parse().ok();
-        let zone = parsed_zone.ok_or_else(|| CalendarError::Zone(zone.to_owned()))?;
-        let parser =
-            CronParser::builder().year(Year::Disallowed).dom_and_dow(needs_both_days(line));
-        let parser = parser.fixed_time_rule(FixedTimeRule::NoWildcard).build();
+        let zone = zone.parse::<Tz>().map_err(|_| CalendarError::Zone(zone.to_owned()))?;
+
+        let parser = CronParser::builder()
+            .year(Year::Disallowed)
+            .dom_and_dow(needs_both_days(line))
+            .fixed_time_rule(FixedTimeRule::NoWildcard)
+            .build();
         let cron = parser.parse(line).map_err(CalendarError::Line)?;
+
         Ok(Self { cron, zone })
     }
 
@@ -82,11 +93,10 @@ impl Calendar {
     ///
     /// [`CalendarError::Never`].
     pub(crate) fn next(&self, time: Wall) -> Result<Wall, CalendarError> {
-        let next = self.to_local(time).and_then(|time| {
-            let next = self.cron.find_next_occurrence(&time, false).ok()?;
-            to_wall(&next)
-        });
-        next.ok_or(CalendarError::Never)
+        let local_time = self.to_local(time).ok_or(CalendarError::Never)?;
+        let next =
+            self.cron.find_next_occurrence(&local_time, false).map_err(|_| CalendarError::Never)?;
+        to_wall(&next).ok_or(CalendarError::Never)
     }
 
     /// Returns the next step at `now`, after the planned time `last` was decided. Several missed
@@ -101,52 +111,78 @@ impl Calendar {
         last: Wall,
         now: Wall,
     ) -> Result<Due, CalendarError> {
-        let is_undecided = |planned: &Wall| *planned > last;
-        let Some(latest) = self.previous(now, true).filter(is_undecided) else {
-            return self.next(now.max(last)).map(Due::Later);
+        let latest = match self.previous(now, true) {
+            Some(planned) if planned > last => planned,
+            // Every planned time up to now is decided.
+            _ => return self.next(now.max(last)).map(Due::Later),
         };
+
         let is_late = Duration::from_millis(now.0.saturating_sub(latest.0)) > MISSED_AFTER;
-        let missed = if is_late && rule == MissedRule::Skip {
-            Some(latest)
-        } else {
-            self.previous(latest, false).filter(is_undecided)
-        };
-        Ok(match missed {
-            Some(planned) => Due::Missed { planned, count: self.count_planned(last, planned) },
-            None => Due::Run(latest),
-        })
+        if is_late && rule == MissedRule::Skip {
+            return Ok(Due::Missed { planned: latest, count: self.count_planned(last, latest) });
+        }
+
+        // Only the latest time gets a run, so any earlier ones are recorded as missed first.
+        if let Some(planned) = self.previous(latest, false)
+            && planned > last
+        {
+            return Ok(Due::Missed { planned, count: self.count_planned(last, planned) });
+        }
+
+        Ok(Due::Run(latest))
     }
 
     /// Returns a corrected value for `schedule.last`, the latest decided time, if a wrong clock has
     /// set it; `None` if no correction is needed.
     pub(super) fn realigned(&self, schedule: &Schedule, now: Wall) -> Option<Wall> {
-        let last = schedule.last;
+        // A clock that was never set cannot correct anything.
         if !now.is_set() {
             return None;
         }
+
+        // `last` came from a clock that was not set, or that ran ahead.
+        let last = schedule.last;
         if !last.is_set() || last.since(now) > MAX_LEAD {
             return Some(now);
         }
+
         // A slow clock may have set `last` back. Once the clock is right again, `last` moves
         // forward past the runs that are recorded already, so that they are not repeated.
-        let recorded_times = schedule.runs.iter().map(|run| run.planned);
-        let past_times = recorded_times.filter(|time| last < *time && *time <= now);
-        let latest_run =
-            past_times.filter(|time| self.previous(*time, true) == Some(*time)).max()?;
-        (now.since(self.next(last).ok()?) > MISSED_AFTER).then_some(latest_run)
+        let latest_run = schedule
+            .runs
+            .iter()
+            .map(|run| run.planned)
+            .filter(|time| last < *time && *time <= now && self.is_planned(*time))
+            .max()?;
+
+        let next = self.next(last).ok()?;
+        let is_overdue = now.since(next) > MISSED_AFTER;
+        if is_overdue { Some(latest_run) } else { None }
+    }
+
+    /// Returns `true` if `time` matches the cron line.
+    fn is_planned(&self, time: Wall) -> bool {
+        self.previous(time, true) == Some(time)
     }
 
     /// Returns the latest planned time before `time`, or `time` itself if `inclusive`.
     pub(super) fn previous(&self, time: Wall, inclusive: bool) -> Option<Wall> {
-        let previous = self.cron.find_previous_occurrence(&self.to_local(time)?, inclusive);
-        to_wall(&previous.ok()?)
+        let local_time = self.to_local(time)?;
+        let previous = self.cron.find_previous_occurrence(&local_time, inclusive).ok()?;
+        to_wall(&previous)
     }
 
     /// Counts the planned times after `after` and up to `until`.
     fn count_planned(&self, after: Wall, until: Wall) -> u32 {
         let Some(after) = self.to_local(after) else { return 0 };
-        let times = self.cron.iter_after(after).map_while(|time| to_wall(&time));
-        let count = times.take_while(|time| *time <= until).take(MAX_MISSED_COUNT).count();
+
+        let count = self
+            .cron
+            .iter_after(after)
+            .map_while(|time| to_wall(&time))
+            .take_while(|time| *time <= until)
+            .take(MAX_MISSED_COUNT)
+            .count();
         u32::try_from(count).unwrap_or(u32::MAX)
     }
 

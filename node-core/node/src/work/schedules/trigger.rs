@@ -1,10 +1,14 @@
 //! Background task of the steward of schedules.
+//!
+//! Every node runs this task, but only the steward acts: the one live member that is selected to
+//! start scheduled runs. In each round it corrects schedules that a wrong clock has moved, proposes
+//! the runs that are due to the Raft log, and sleeps until the next planned time.
 
 use std::time::Duration;
 
 use covey_cluster_logic::{
     cluster_state::{ClusterState, StatePart},
-    schedules::{Schedule, ScheduleCommand, Schedules},
+    schedules::{ScheduleCommand, Schedules},
 };
 use covey_os::clock;
 use covey_types::{Name, Wall};
@@ -23,6 +27,14 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Pause after a proposal, unless the cluster state changes earlier.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Next step of one schedule.
+struct ScheduleStep {
+    name: Name,
+    /// Latest planned time of the schedule that is already decided.
+    after: Wall,
+    due: Due,
+}
+
 /// Starts the steward of schedules.
 pub(crate) fn start(base: &Base, monitor: Monitor, rpc: NodeRpc) {
     base.supervise("schedule steward", move |base| {
@@ -30,14 +42,18 @@ pub(crate) fn start(base: &Base, monitor: Monitor, rpc: NodeRpc) {
     });
 }
 
-/// Runs until the node stops.
+/// Runs a round whenever one is due or the schedules change, until the node stops.
 async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
     let mut last_change_count = None;
     let mut next_round_at = Instant::now();
+
     loop {
-        let changes = stewardship.read_local(|state| state.schedules().changes());
-        // `None` unless this node is the steward.
-        let change_count = changes.filter(|_| stewardship.is_steward(Schedules::STEWARD_KEY));
+        // The count is `None` on other nodes, so becoming the steward also counts as a change.
+        let change_count = match stewardship.read_local(|state| state.schedules().changes()) {
+            Some(count) if stewardship.is_steward(Schedules::STEWARD_KEY) => Some(count),
+            _ => None,
+        };
+
         if change_count != last_change_count || next_round_at <= Instant::now() {
             last_change_count = change_count;
             let start = Instant::now();
@@ -50,6 +66,7 @@ async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
             };
             next_round_at = start + pause;
         }
+
         tokio::select! {
             is_running = stewardship.changed() => if !is_running { return },
             () = sleep_until(next_round_at) => {}
@@ -61,40 +78,42 @@ async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
 /// peers' time, because a planned time may have passed if either clock is past it.
 async fn realign(stewardship: &Stewardship, monitor: &Monitor) {
     let now = clock::wall().max(monitor.time_of_others().unwrap_or_default());
-    let correction = |(name, schedule): (&Name, &Schedule)| {
-        let calendar = Calendar::new(&schedule.plan.cron, &schedule.plan.zone).ok()?;
-        let last = calendar.realigned(schedule, now)?;
-        Some(ScheduleCommand::Realign { name: name.clone(), after: schedule.last, last })
-    };
-    let read_corrections = |state: &ClusterState| -> Vec<ScheduleCommand> {
-        state.schedules().iter().filter_map(correction).collect()
-    };
-    let corrections = stewardship.read_local(read_corrections).unwrap_or_default();
-    for result in
-        join_all(corrections.into_iter().map(|command| stewardship.propose(command, None))).await
-    {
+    let commands = stewardship.read_local(|state| corrections(state, now)).unwrap_or_default();
+
+    let results =
+        join_all(commands.into_iter().map(|command| stewardship.propose(command, None))).await;
+    for result in results {
         if let Err(error) = result {
             tracing::debug!(%error, "a schedule was not realigned");
         }
     }
 }
 
+/// Returns a command for each schedule whose latest decided time has to be corrected.
+fn corrections(state: &ClusterState, now: Wall) -> Vec<ScheduleCommand> {
+    let mut commands = Vec::new();
+    for (name, schedule) in state.schedules().iter() {
+        if let Ok(calendar) = Calendar::new(&schedule.plan.cron, &schedule.plan.zone)
+            && let Some(last) = calendar.realigned(schedule, now)
+        {
+            commands.push(ScheduleCommand::Realign {
+                name: name.clone(),
+                after: schedule.last,
+                last,
+            });
+        }
+    }
+
+    commands
+}
+
 /// Proposes what is due at `now`, and returns the time from `now` to the next round.
 async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
-    let read_steps = |state: &ClusterState| -> Vec<(Name, Wall, Due)> {
-        let step = |(name, schedule): (&Name, &Schedule)| {
-            let plan = &schedule.plan;
-            let last = schedule.last;
-            let calendar = Calendar::new(&plan.cron, &plan.zone);
-            let due = calendar.and_then(|calendar| calendar.due(plan.missed, last, now));
-            // Only a later version of Covey stores a plan that this version cannot read.
-            Some((name.clone(), last, due.ok()?))
-        };
-        state.schedules().iter().filter_map(step).collect()
-    };
+    let steps = stewardship.read_local(|state| next_steps(state, now)).unwrap_or_default();
+
     let mut pause = CHECK_INTERVAL;
     let mut proposals = Vec::new();
-    for (name, after, due) in stewardship.read_local(read_steps).unwrap_or_default() {
+    for ScheduleStep { name, after, due } in steps {
         let command = match due {
             Due::Run(planned) => ScheduleCommand::Run { name: name.clone(), after, planned },
             Due::Missed { planned, count } => {
@@ -105,11 +124,28 @@ async fn run_round(stewardship: &Stewardship, now: Wall) -> Duration {
                 continue;
             }
         };
+
         pause = pause.min(RETRY_INTERVAL);
         proposals.push(propose(stewardship, name, command));
     }
+
     join_all(proposals).await;
     pause
+}
+
+/// Returns the next step of every schedule at `now`.
+fn next_steps(state: &ClusterState, now: Wall) -> Vec<ScheduleStep> {
+    let mut steps = Vec::new();
+    for (name, schedule) in state.schedules().iter() {
+        let plan = &schedule.plan;
+        // Only a later version of Covey stores a plan that this version cannot read.
+        let Ok(calendar) = Calendar::new(&plan.cron, &plan.zone) else { continue };
+        let Ok(due) = calendar.due(plan.missed, schedule.last, now) else { continue };
+
+        steps.push(ScheduleStep { name: name.clone(), after: schedule.last, due });
+    }
+
+    steps
 }
 
 /// Proposes the decision on a planned time. With a single voter, does nothing if another member
@@ -118,6 +154,7 @@ async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand
     let Some(group) = stewardship.group() else { return };
     let plan = group.read_tasks(|state| Some(state.schedules().get(&name)?.plan.clone()));
     let Some(plan) = plan else { return };
+
     if group.may_start_runs(|node| plan.runs_alone_on(node)).await
         && let Err(error) = stewardship.propose(command, None).await
     {
@@ -128,5 +165,8 @@ async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand
 /// Returns the wall clock, corrected if most other nodes have another time.
 fn majority_clock(monitor: &Monitor, rpc: &NodeRpc) -> Wall {
     // With only two clocks, the wrong one cannot be identified.
-    monitor.time_of_others().filter(|_| rpc.peers().len() > 1).unwrap_or_else(clock::wall)
+    match monitor.time_of_others() {
+        Some(time) if rpc.peers().len() > 1 => time,
+        _ => clock::wall(),
+    }
 }

@@ -1,4 +1,7 @@
 //! Projects of Compose that a member could adopt.
+//!
+//! To adopt a project is to put it under Covey's control. Each member answers the query of this
+//! module with the projects that its container engine knows and that Covey does not run yet.
 
 use std::time::Duration;
 
@@ -15,7 +18,7 @@ use crate::{
     rpc::{NodeRpc, PeerQuery},
 };
 
-/// Project of which the engine of a computer has containers or volumes, and that Covey does not run.
+/// Compose project that has containers or volumes on a computer, and that Covey does not run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct FoundStack {
     /// Name of the project in Compose.
@@ -36,11 +39,12 @@ pub(crate) struct FoundStacksQuery;
 impl PeerQuery for FoundStacksQuery {
     const NAME: &'static str = "found_stacks";
     const ROLE: Role = Role::Operator;
-    // Two lists of a busy engine.
+    // Long enough for two listings by a busy engine.
     const TIMEOUT: Duration = Duration::from_secs(8);
     type Response = Result<Vec<FoundStack>, String>;
 }
 
+/// Answers the queries of this module.
 pub(super) fn register(base: &Base, rpc: &NodeRpc) {
     let (me, requests) = (base.id, base.requests.clone());
     rpc.register(move |_, _: FoundStacksQuery| {
@@ -49,24 +53,35 @@ pub(super) fn register(base: &Base, rpc: &NodeRpc) {
     });
 }
 
+/// Lists the projects on this computer that have not been adopted.
 async fn list(me: NodeId, requests: RequestQueue) -> Result<Vec<FoundStack>, String> {
     let engine = ComposeEngine::find().await.map_err(|error| error.to_string())?;
     let mut projects = engine.projects().await.map_err(|error| error.to_string())?;
 
-    let adopted = move |node: &Node| -> Vec<String> {
-        let projects = node.specs().filter_map(|spec| spec.compose_project());
-        let own = projects.filter(|project| project.home == Some(me));
-        own.filter_map(|project| project.compose_name.clone()).collect()
-    };
-    for name in requests.read(adopted).await.map_err(|error| error.to_string())? {
+    let adopted = requests
+        .read(move |node| adopted_projects(node, me))
+        .await
+        .map_err(|error| error.to_string())?;
+    for name in adopted {
         projects.remove(&name);
     }
 
-    let view = |(name, ComposeProject { labels, containers, running })| {
+    let mut found = Vec::new();
+    for (name, ComposeProject { labels, containers, running }) in projects {
         let file = ComposeOrigin::of(&labels).map(|origin| origin.file.display().to_string());
-        FoundStack { name, node: me, file, containers, running }
-    };
-    Ok(projects.into_iter().map(view).collect())
+        found.push(FoundStack { name, node: me, file, containers, running });
+    }
+
+    Ok(found)
+}
+
+/// Returns the Compose names of the stacks that were adopted on this computer.
+fn adopted_projects(node: &Node, me: NodeId) -> Vec<String> {
+    node.specs()
+        .filter_map(|spec| spec.compose_project())
+        .filter(|project| project.home == Some(me))
+        .filter_map(|project| project.compose_name.clone())
+        .collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Durable record of the unfinished adoptions and releases, with one file for each stack.
+//!
+//! Moving a stack from Compose to Covey (an adoption) or back (a release) takes several steps. An
+//! entry is written before the steps that it covers, so that `recovery` can complete or undo them
+//! after a power loss.
 
 use std::{fs, io, path::PathBuf};
 
@@ -16,7 +20,7 @@ pub(crate) enum JournalEntry {
     Copy,
     /// The containers may have stopped, and the agent may exist.
     Switch(Vec<OldContainer>),
-    /// The stack runs under Covey, and the containers have to be parked.
+    /// The stack runs under Covey, and the old containers have to be replaced by stopped copies.
     Park(Vec<OldContainer>),
     /// The adoption has failed for `reason`, and the containers have to come back.
     Undo { containers: Vec<OldContainer>, reason: String },
@@ -26,47 +30,75 @@ pub(crate) enum JournalEntry {
 
 /// Folder with the entries.
 #[derive(Clone, Debug)]
-pub(super) struct Journal(PathBuf);
+pub(super) struct Journal {
+    folder: PathBuf,
+}
 
 impl Journal {
     pub(super) fn new(folder: PathBuf) -> Self {
-        Self(folder)
+        Self { folder }
     }
 
     /// Returns the stacks with an entry.
     pub(super) async fn names(&self) -> Vec<Name> {
-        let path = self.0.clone();
-        let name = |file: fs::DirEntry| {
-            Name::new(&file.file_name().to_str()?.strip_suffix(".json")?.replace('+', "/")).ok()
-        };
-        let list =
-            move || fs::read_dir(path).into_iter().flatten().flatten().filter_map(name).collect();
-        spawn_blocking(list).await.unwrap_or_default()
+        let path = self.folder.clone();
+        spawn_blocking(move || {
+            // The folder does not exist until the first entry is written.
+            let Ok(files) = fs::read_dir(path) else { return Vec::new() };
+            files.flatten().filter_map(|file| stack_name(&file)).collect()
+        })
+        .await
+        .unwrap_or_default()
     }
 
+    /// Returns the entry of a stack, if it has one.
     pub(super) async fn read(&self, name: &Name) -> io::Result<Option<JournalEntry>> {
         match tokio::fs::read(self.path(name)).await {
+            Ok(bytes) => Ok(Some(serde_json::from_slice(&bytes)?)),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            bytes => Ok(Some(serde_json::from_slice(&bytes?)?)),
+            Err(error) => Err(error),
         }
     }
 
+    /// Replaces the entry of a stack durably.
     pub(super) async fn write(&self, name: &Name, entry: &JournalEntry) -> io::Result<()> {
-        let (parent, path, bytes) = (self.0.clone(), self.path(name), serde_json::to_vec(entry)?);
-        let write = move || {
-            folder::create_private(&parent)?;
-            parent.parent().map_or(Ok(()), folder::sync)?;
+        let journal_folder = self.folder.clone();
+        let path = self.path(name);
+        let bytes = serde_json::to_vec(entry)?;
+
+        spawn_blocking(move || {
+            folder::create_private(&journal_folder)?;
+            // A new folder survives a power loss only once its parent is synced.
+            if let Some(parent) = journal_folder.parent() {
+                folder::sync(parent)?;
+            }
+
             volume::replace_private(&path, &bytes)
-        };
-        spawn_blocking(write).await?
+        })
+        .await?
     }
 
+    /// Removes the entry of a stack durably.
     pub(super) async fn remove(&self, name: &Name) -> io::Result<()> {
-        let (parent, path) = (self.0.clone(), self.path(name));
-        spawn_blocking(move || fs::remove_file(path).and_then(|()| folder::sync(&parent))).await?
+        let journal_folder = self.folder.clone();
+        let path = self.path(name);
+
+        spawn_blocking(move || {
+            fs::remove_file(path)?;
+            folder::sync(&journal_folder)
+        })
+        .await?
     }
 
     fn path(&self, name: &Name) -> PathBuf {
-        self.0.join(format!("{}.json", name.as_str().replace('/', "+")))
+        // The name of a stack may contain slashes, but the name of a file may not.
+        self.folder.join(format!("{}.json", name.as_str().replace('/', "+")))
     }
+}
+
+/// Returns the stack whose entry is in `file`; the inverse of `Journal::path`.
+fn stack_name(file: &fs::DirEntry) -> Option<Name> {
+    let file_name = file.file_name();
+    let stem = file_name.to_str()?.strip_suffix(".json")?;
+    Name::new(&stem.replace('+', "/")).ok()
 }

@@ -1,4 +1,8 @@
 //! Running adoptions and releases, at most one for each stack.
+//!
+//! An adoption moves a stack of containers from Compose to Covey, and a release moves it back.
+//! `Stacks` tracks the progress and the failures of these operations. The task that performs one
+//! holds a `StackOperation`, which keeps other tasks away from the stack's journal entry.
 
 use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
@@ -21,7 +25,7 @@ use ts_rs::TS;
 use super::journal::{Journal, JournalEntry};
 use crate::base::Base;
 
-/// Interval between two looks at an agent; short beside the start of a container.
+/// Interval at which an agent is polled; short compared with the start of a container.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Time for which a failure is listed, unless another attempt begins.
 const FAILURE_TTL: Duration = Duration::from_hours(24);
@@ -62,16 +66,31 @@ pub struct StackProgress {
 pub(crate) struct Stacks {
     pub(super) base: Arc<Base>,
     pub(super) journal: Journal,
-    /// Locks that the requests share which may offer grants to a stack.
+    /// Lock of each stack, shared by the requests that may offer grants to it.
     pub(super) offer_locks: Arc<Mutex<BTreeMap<Name, Arc<RwLock<()>>>>>,
     state: Arc<Mutex<StacksState>>,
 }
 
 #[derive(Debug, Default)]
 struct StacksState {
-    running: BTreeMap<Name, (StackStep, Arc<CopyProgress>)>,
-    failures: BTreeMap<Name, (ProblemView, Instant)>,
+    running: BTreeMap<Name, RunningOperation>,
+    failures: BTreeMap<Name, RecentFailure>,
+    /// Problems about containers outside of Covey that use the files of a stack.
     foreign_containers: Vec<ProblemView>,
+}
+
+/// Progress of an operation that is under way.
+#[derive(Debug)]
+struct RunningOperation {
+    step: StackStep,
+    copy: Arc<CopyProgress>,
+}
+
+/// Failed operation, which is listed as a problem until `FAILURE_TTL` has passed.
+#[derive(Debug)]
+struct RecentFailure {
+    problem: ProblemView,
+    at: Instant,
 }
 
 /// Exclusive claim on the journal entry of a stack; released on drop.
@@ -114,33 +133,49 @@ impl Stacks {
         Ok(operation)
     }
 
-    /// Makes the operation fail that is copying the data of a stack; `false` if there is none.
+    /// Cancels the copy of a stack's data, which makes its operation fail. Returns `false` if no
+    /// copy is under way.
     pub(crate) fn cancel_copy(&self, name: &Name) -> bool {
         let state = self.state.lock();
-        let Some((StackStep::Copying, copy)) = state.running.get(name) else { return false };
+        let Some(RunningOperation { step: StackStep::Copying, copy }) = state.running.get(name)
+        else {
+            return false;
+        };
+
         copy.cancel();
         true
     }
 
     /// Returns the progress of the running operations.
     pub(crate) fn progress(&self) -> Vec<StackProgress> {
-        let view = |(name, (step, copy)): (&Name, &(StackStep, Arc<CopyProgress>))| {
+        let state = self.state.lock();
+
+        let mut progress = Vec::new();
+        for (name, RunningOperation { step, copy }) in &state.running {
             let is_copying = *step == StackStep::Copying && copy.total_bytes() > 0;
-            let bytes = is_copying.then(|| (copy.done_bytes(), copy.total_bytes()));
-            StackProgress { name: name.clone(), step: *step, text: step.text().to_owned(), bytes }
-        };
-        self.state.lock().running.iter().map(view).collect()
+            let bytes =
+                if is_copying { Some((copy.done_bytes(), copy.total_bytes())) } else { None };
+            progress.push(StackProgress {
+                name: name.clone(),
+                step: *step,
+                text: step.text().to_owned(),
+                bytes,
+            });
+        }
+
+        progress
     }
 
     /// Returns the recent failures, and the foreign containers on the data of stacks.
     pub(crate) fn problems(&self) -> Vec<ProblemView> {
         let mut state = self.state.lock();
-        state.failures.retain(|_, (_, at)| at.elapsed() < FAILURE_TTL);
+        state.failures.retain(|_, failure| failure.at.elapsed() < FAILURE_TTL);
 
-        let failures = state.failures.values().map(|(problem, _)| problem);
+        let failures = state.failures.values().map(|failure| &failure.problem);
         failures.chain(&state.foreign_containers).cloned().collect()
     }
 
+    /// Claims the journal entry of a stack; `None` if another operation holds it.
     pub(super) fn claim(&self, name: &Name, step: StackStep) -> Option<StackOperation> {
         let mut state = self.state.lock();
         if state.running.contains_key(name) {
@@ -148,7 +183,7 @@ impl Stacks {
         }
 
         let copy = Arc::<CopyProgress>::default();
-        state.running.insert(name.clone(), (step, Arc::clone(&copy)));
+        state.running.insert(name.clone(), RunningOperation { step, copy: Arc::clone(&copy) });
         Some(StackOperation { stacks: self.clone(), name: name.clone(), copy })
     }
 
@@ -161,7 +196,8 @@ impl StackOperation {
     /// Shows `step` as the progress.
     pub(crate) fn enter(&self, step: StackStep) {
         tracing::info!(stack = %self.name, ?step, "hand-over enters a step");
-        self.stacks.state.lock().running.insert(self.name.clone(), (step, Arc::clone(&self.copy)));
+        let running = RunningOperation { step, copy: Arc::clone(&self.copy) };
+        self.stacks.state.lock().running.insert(self.name.clone(), running);
     }
 
     /// Copies the newly granted data, and enters the step `next`, which cannot be cancelled.
@@ -200,7 +236,7 @@ impl StackOperation {
             .map_err(io::Error::other)
     }
 
-    /// Waits until `verdict` decides on the agent; `None` after the timeout of a start.
+    /// Polls the agent until `verdict` returns a value; `None` if the start timeout passes first.
     pub(crate) async fn await_agent<T: Send>(
         &self,
         verdict: impl Fn(Option<AgentView>) -> Option<T> + Send,
@@ -212,6 +248,7 @@ impl StackOperation {
             if result.is_some() || Instant::now() > deadline {
                 return Ok(result);
             }
+
             sleep(CHECK_INTERVAL).await;
         }
     }
@@ -223,15 +260,23 @@ impl StackOperation {
             self.execute(Command::StopAgent { name: self.name.clone() }).await?;
         }
 
-        let has_ended = |agent: AgentView| agent.phase.is_none_or(|phase| !phase.is_active());
-        let stop = self.await_agent(|agent| agent.is_none_or(has_ended).then_some(())).await?;
-        let removal = self.stacks.base.host.await_removed_containers(&self.name);
-        let _counted_below = timeout(ImportedAgent::START_TIMEOUT, removal).await;
+        let ended = self
+            .await_agent(|agent| match agent.and_then(|agent| agent.phase) {
+                Some(phase) if phase.is_active() => None,
+                _ => Some(()),
+            })
+            .await?;
 
-        match (stop, ComposeEngine::find().await?.count_own(&self.name).await?) {
-            (Some(()), (0, stopped)) => Ok(stopped),
-            _ => Err(io::Error::other("its containers do not stop")),
+        // A timeout is no error here, because the remaining containers are counted below.
+        let removal = self.stacks.base.host.await_removed_containers(&self.name);
+        let _ = timeout(ImportedAgent::START_TIMEOUT, removal).await;
+
+        let (running, stopped) = ComposeEngine::find().await?.count_own(&self.name).await?;
+        if ended.is_none() || running > 0 {
+            return Err(io::Error::other("its containers do not stop"));
         }
+
+        Ok(stopped)
     }
 
     /// Returns a problem of the stack.
@@ -240,7 +285,8 @@ impl StackOperation {
     }
 
     pub(super) fn set_failure(&self, problem: ProblemView) {
-        self.stacks.state.lock().failures.insert(self.name.clone(), (problem, Instant::now()));
+        let failure = RecentFailure { problem, at: Instant::now() };
+        self.stacks.state.lock().failures.insert(self.name.clone(), failure);
     }
 
     pub(super) fn clear_failure(&self) {

@@ -1,4 +1,8 @@
-//! Background work: unfinished operations, unused grants, and expired and foreign containers.
+//! Background tasks that clean up after the hand-overs of stacks between Compose and Covey.
+//!
+//! They finish interrupted operations, withdraw unused grants of folders, and remove *parked*
+//! containers: the stopped copies of Compose's containers that an adoption leaves. They also report
+//! *foreign* containers, which use the files of a stack without belonging to Covey.
 
 use std::{sync::Arc, time::Duration};
 
@@ -21,23 +25,30 @@ const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
 /// Shortest time between two searches for foreign containers.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Ends the operations that no task follows, and removes expired containers, until the node stops.
+/// Finishes interrupted operations and removes expired containers, until the node stops.
 pub(super) async fn journal(base: Base, stacks: Stacks) {
     let mut ticks = Ticks::new(RETRY_INTERVAL, &base.inputs);
     let mut next_expiry = Instant::now();
+
     while ticks.next().await {
-        // Only the members know whether a stack was taken over while this computer was off.
+        // Wait to hear from the other members, because only they know whether a stack was taken
+        // over while this computer was off.
         let names = stacks.journal.names().await;
         while !names.is_empty() && matches!(base.requests.read(Node::is_settled).await, Ok(false)) {
             sleep(SEARCH_INTERVAL).await;
         }
 
-        let mut ends = Vec::new();
+        let mut recoveries = Vec::new();
         for name in names {
-            ends.extend(stacks.claim(&name, StackStep::Undoing).map(|it| it.finish(Ok(()))));
+            // The claim fails if a task is still working on this entry.
+            if let Some(operation) = stacks.claim(&name, StackStep::Undoing) {
+                recoveries.push(operation.finish(Ok(())));
+            }
         }
+
+        // The results are ignored, because each failure is already listed as a problem.
         tokio::select! {
-            _shown_as_problems = join_all(ends) => {}
+            _ = join_all(recoveries) => {}
             () = base.inputs.closed() => return,
         }
 
@@ -71,6 +82,7 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
         let Ok(specs) = base.requests.read(move |node| absent_stacks(node, me)).await else {
             return;
         };
+
         if specs.is_empty() {
             stacks.set_foreign_containers(Vec::new());
             continue;
@@ -81,10 +93,14 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
             let mut problems = Vec::new();
             for spec in &specs {
                 let writer = Box::pin(covey_runner::other_writer(spec, WriterScope::Home)).await;
-                problems.extend(writer.map(|writer| problem(spec, &writer)));
+                if let Some(writer) = writer {
+                    problems.push(problem(spec, &writer));
+                }
             }
             stacks.set_foreign_containers(problems);
         };
+
+        // Search again only after a container has started or gone, or after some seconds.
         tokio::select! {
             _ = futures::future::join(engine.next_event(), search) => {}
             () = base.inputs.closed() => return,
@@ -94,18 +110,30 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
 
 /// Returns the stacks whose home is this node, and that do not run on it.
 fn absent_stacks(node: &Node, me: NodeId) -> Vec<Arc<AgentSpec>> {
-    let is_absent = |spec: &&Arc<AgentSpec>| {
-        spec.compose_project().is_some_and(|project| project.home == Some(me))
-            && node.agent(&spec.name).is_some_and(|it| !it.should_run || it.node != Some(me))
-    };
-    node.specs().filter(is_absent).cloned().collect()
+    let mut absent = Vec::new();
+    for spec in node.specs() {
+        let is_home = spec.compose_project().is_some_and(|project| project.home == Some(me));
+        if !is_home {
+            continue;
+        }
+
+        let Some(agent) = node.agent(&spec.name) else { continue };
+        let runs_here = agent.should_run && agent.node == Some(me);
+        if !runs_here {
+            absent.push(Arc::clone(spec));
+        }
+    }
+
+    absent
 }
 
+/// Returns the problem that reports a foreign container, which `writer` describes.
 fn problem(spec: &AgentSpec, writer: &str) -> ProblemView {
     let name = &spec.name;
     let text = format!("A container outside of Covey uses the files of {name}");
     let detail =
         format!("Covey neither starts {name} here nor writes to its folders, because {writer}.");
+
     ProblemView::new(ProblemKind::ForeignContainer, Subject::Agent(name.clone()), text)
         .detail(detail)
 }

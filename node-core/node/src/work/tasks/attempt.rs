@@ -1,4 +1,7 @@
-//! Call of an agent for a task.
+//! One attempt at a task: a call of the agent to which the task is assigned.
+//!
+//! The dispatcher spawns `run` for each attempt. The reply or the error becomes a `Settlement`,
+//! from which the cluster state decides whether the task is done, has failed, or is tried again.
 
 use std::time::Duration;
 
@@ -15,31 +18,37 @@ use crate::{
 /// another agent may be free by then, and the attempt does not count.
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Calls the agent, and returns the result of the attempt; `None` if this node stops, since the
-/// next steward resumes the call.
+/// Calls the agent, and returns the result of the attempt. Returns `None` if this node stops,
+/// because the node that takes over the queue resumes the call.
 pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settlement> {
     let TaskCall { task, attempt, agent, key, method, params, check, priority, timeout_ms, trace } =
         task_call;
-    let handling_timeout = Some(Duration::from_millis(timeout_ms));
-    let call = RpcCall::new(agent.clone(), method, params.into_bytes().into(), BEGIN_TIMEOUT);
-    let call = RpcCall { key: Some(key.into()), handling_timeout, priority, trace, ..call };
+
+    let call = RpcCall {
+        key: Some(key.into()),
+        handling_timeout: Some(Duration::from_millis(timeout_ms)),
+        priority,
+        trace,
+        ..RpcCall::new(agent.clone(), method, params.into_bytes().into(), BEGIN_TIMEOUT)
+    };
     let result = messages.call_named(call, |_| format!("task {task}")).await;
+
     let end = apply_schema(attempt_end(result)?, check).await.bounded();
     Some(Settlement { task, attempt, agent, end })
 }
 
 /// Turns a result that does not match the schema of the task into a failure.
 async fn apply_schema(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
-    let (AttemptEnd::Done { value: TaskValue::Response(value), .. }, Some(check)) = (&end, check)
-    else {
-        return end;
-    };
+    let Some(check) = check else { return end };
+    let AttemptEnd::Done { value: TaskValue::Response(value), .. } = &end else { return end };
     let value = value.clone();
+
     // Schema compilation and validation of large results may block.
     let validation = tokio::task::spawn_blocking(move || {
         let schema = serde_json::from_str(&check).map_err(|error| error.to_string())?;
         SchemaValidator::new(&schema)?.validate(&value)
     });
+
     match validation.await.unwrap_or_else(|error| Err(error.to_string())) {
         Ok(()) => end,
         Err(error) => {
@@ -60,6 +69,7 @@ fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> 
         }
         Err(error) => error,
     };
+
     let reason = error.to_string();
     Some(match error {
         AgentCallError::NodeStopped => return None,

@@ -1,4 +1,7 @@
 //! Validation of task results.
+//!
+//! The submitter of a task may attach a JSON Schema that the agent's answer has to match. Schemas
+//! are untrusted input, so features that could keep a node busy indefinitely are ruled out.
 
 use jsonschema::{PatternOptions, Validator};
 use serde_json::Value;
@@ -20,9 +23,13 @@ impl SchemaValidator {
         if let Some(reference) = find_reference(schema) {
             return Err(format!("it refers to something, by {reference}"));
         }
+
         // The submitter supplies the patterns, so matching must take linear time.
-        let options = jsonschema::options().with_pattern_options(PatternOptions::regex());
-        options.build(schema).map(Self).map_err(|error| error.to_string())
+        jsonschema::options()
+            .with_pattern_options(PatternOptions::regex())
+            .build(schema)
+            .map(Self)
+            .map_err(|error| error.to_string())
     }
 
     /// Validates a result in JSON.
@@ -39,6 +46,7 @@ impl SchemaValidator {
 /// Returns the first reference keyword in a schema.
 fn find_reference(schema: &Value) -> Option<&'static str> {
     const REFERENCES: [&str; 3] = ["$ref", "$dynamicRef", "$recursiveRef"];
+
     match schema {
         Value::Object(fields) => REFERENCES
             .into_iter()

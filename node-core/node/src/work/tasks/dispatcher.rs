@@ -1,4 +1,11 @@
 //! Background task of the steward, which assigns tasks and calls their agents.
+//!
+//! Each queue has one steward: the live member that rendezvous hashing selects for it. In a round,
+//! the steward finds the agents that could take its tasks (the *candidates*), lets the
+//! `Dispatcher` decide, and then starts the calls and proposes the assignments.
+//!
+//! The survivor of a two-node cluster has no majority. It runs jobs in an *overlay*, a private copy
+//! of the cluster state, and enters them into the Raft log later.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -6,7 +13,7 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    cluster_state::{ClusterState, StatePart},
+    cluster_state::StatePart,
     tasks::{
         AttemptEnd, DispatchRound, Dispatcher, LoadLimits, OpenTasks, Queue, Settlement,
         TaskCandidate, TaskCommand, TaskState, Tasks,
@@ -59,12 +66,20 @@ struct StewardHandles {
 struct TaskSteward {
     handles: StewardHandles,
     dispatcher: Dispatcher,
-    /// Cached candidates of each queue, with the time of the search.
-    candidates: BTreeMap<Queue, (Instant, Vec<TaskCandidate>)>,
+    candidates: BTreeMap<Queue, CachedCandidates>,
+    /// Calls that were started, by the number of their task.
     calls: HashMap<u64, AbortHandle>,
-    /// Owner of the tasks that run the calls.
+    /// Owner of the Tokio tasks that run the calls.
     tasks: JoinSet<()>,
+    /// Channel to the Tokio task that proposes the results.
     results: mpsc::Sender<Settlement>,
+}
+
+/// Result of a search for the candidates of a queue.
+#[derive(Debug)]
+struct CachedCandidates {
+    found_at: Instant,
+    candidates: Vec<TaskCandidate>,
 }
 
 /// Starts the steward of tasks.
@@ -79,13 +94,14 @@ pub(crate) fn start(base: &Base, messages: Messages, settings: NodeSettings) {
     });
 }
 
-/// Runs until the node stops.
+/// Runs a round whenever one is due or the tasks change, until the node stops.
 async fn follow(handles: StewardHandles) {
     // Randomness spreads the assignments; without entropy, a constant seed is sufficient.
     let seed = entropy::bytes().map_or(0, u64::from_be_bytes);
     let (result_sender, results) = mpsc::channel(RESULT_CAPACITY);
     let mut proposer =
         Task::spawn(propose_results(handles.consensus.clone(), results, Duration::ZERO));
+
     let mut steward = TaskSteward {
         handles,
         dispatcher: Dispatcher::new(seed),
@@ -94,10 +110,12 @@ async fn follow(handles: StewardHandles) {
         tasks: JoinSet::new(),
         results: result_sender,
     };
+
     loop {
         reap(&mut steward.tasks);
         let pause = steward.run_round().await;
-        let pause = async {
+
+        let next_round = async {
             match pause {
                 Some(pause) => sleep(pause).await,
                 None => std::future::pending().await,
@@ -105,55 +123,63 @@ async fn follow(handles: StewardHandles) {
         };
         tokio::select! {
             is_running = steward.handles.stewardship.changed() => if !is_running { return },
-            () = pause => {}
+            () = next_round => {}
             outcome = &mut proposer => return propagate_panic(outcome).unwrap_or_default(),
         }
     }
 }
 
 impl TaskSteward {
-    /// Runs one scheduling round, and returns the maximum time until the next.
+    /// Runs one scheduling round. Returns the maximum time until the next round, or `None` if no
+    /// round is needed until something changes.
     async fn run_round(&mut self) -> Option<Duration> {
         let queues = self.queues();
         if queues.is_empty() && self.dispatcher.active_attempts() == 0 {
             return None;
         }
+
         let lost_attempts = self.lost_jobs(&queues);
         let mut candidates = self.candidates(queues).await;
         if self.handles.stewardship.has_overlay() {
+            // Other members cannot report to an overlay, so only this node may take the work.
             let own_id = self.handles.stewardship.node();
-            for candidates in candidates.values_mut() {
-                candidates.retain(|candidate| candidate.node == own_id);
+            for queue_candidates in candidates.values_mut() {
+                queue_candidates.retain(|candidate| candidate.node == own_id);
             }
         }
+
         let clock = self.handles.stewardship.clock();
         let limits = LoadLimits::from(&*self.handles.settings.values());
         let dispatcher = &mut self.dispatcher;
         let reservations = active_reservations(&self.handles.consensus);
-        let dispatch = |state: &ClusterState| {
+        let round = self.handles.stewardship.read_local(|state| {
             state.tasks().apply_reservations(&reservations, &mut candidates);
             dispatcher.set_reservations(reservations);
             dispatcher.round(state.tasks(), clock, &candidates, limits)
-        };
-        let round = self.handles.stewardship.read_local(dispatch)?;
-        let has_stuck_tasks = !round.stuck.is_empty();
-        let until_next_round =
-            round.next_round_at.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
+        })?;
+
+        let pause = pause_after(&round, clock);
         if !self.execute(round, lost_attempts, limits).await {
             return Some(RETRY_INTERVAL);
         }
-        let until_check = has_stuck_tasks.then_some(CHECK_INTERVAL);
-        until_next_round.into_iter().chain(until_check).min().map(|pause| pause.max(MIN_PAUSE))
+
+        pause
     }
 
     /// Returns the queues with open tasks of which this node is the steward.
     fn queues(&self) -> Vec<Queue> {
         let stewardship = &self.handles.stewardship;
-        let is_own = |queue: &&Queue| stewardship.is_steward(&format!("tasks/{queue}"));
-        let own_queues = |state: &ClusterState| {
-            state.tasks().open_queues().map(|(queue, _)| queue).filter(is_own).cloned().collect()
-        };
-        stewardship.read_local(own_queues).unwrap_or_default()
+
+        let mut queues = Vec::new();
+        stewardship.read_local(|state| {
+            for (queue, _) in state.tasks().open_queues() {
+                if stewardship.is_steward(&format!("tasks/{queue}")) {
+                    queues.push(queue.clone());
+                }
+            }
+        });
+
+        queues
     }
 
     /// Returns settlements for the running jobs whose node is down or has become an observer, since
@@ -161,47 +187,73 @@ impl TaskSteward {
     fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
         let stewardship = &self.handles.stewardship;
         // Other members cannot report to an overlay.
-        let only_node = stewardship.has_overlay().then(|| stewardship.node());
-        let find_lost = |state: &ClusterState| {
+        let only_node = if stewardship.has_overlay() { Some(stewardship.node()) } else { None };
+
+        let lost = stewardship.read_local(|state| {
             let tasks = state.tasks();
-            let queues = queues.iter().filter(|queue| queue.is_job());
-            let jobs =
-                queues.filter_map(|queue| tasks.open_tasks_of(queue)).flat_map(OpenTasks::running);
-            let settle_if_lost = |id| {
-                let task = tasks.get(id)?;
-                let TaskState::Running { agent, .. } = &task.state else { return None };
-                let node = agent.as_str().parse::<NodeId>().ok()?;
-                if stewardship.can_run_programs(node) && only_node.is_none_or(|only| only == node) {
-                    return None;
-                }
-                let end = AttemptEnd::Late { reason: "its computer was lost".to_owned() };
-                Some(Settlement { task: id, attempt: task.attempt, agent: agent.clone(), end })
-            };
-            jobs.filter_map(settle_if_lost).take(Tasks::MAX_SUBMISSION).collect()
-        };
-        stewardship.read_local(find_lost).unwrap_or_default()
+            queues
+                .iter()
+                .filter(|queue| queue.is_job())
+                .filter_map(|queue| tasks.open_tasks_of(queue))
+                .flat_map(OpenTasks::running)
+                .filter_map(|id| self.settle_if_lost(tasks, id, only_node))
+                .take(Tasks::MAX_SUBMISSION)
+                .collect()
+        });
+        lost.unwrap_or_default()
     }
 
-    /// Returns the candidates for each queue.
+    /// Returns a settlement for the job `id` if its node cannot report a result. If `only_node` is
+    /// set, no other node can.
+    fn settle_if_lost(
+        &self,
+        tasks: &Tasks,
+        id: u64,
+        only_node: Option<NodeId>,
+    ) -> Option<Settlement> {
+        let task = tasks.get(id)?;
+        let TaskState::Running { agent, .. } = &task.state else { return None };
+
+        // A job is assigned to a node, whose id takes the place of the agent's name.
+        let node = agent.as_str().parse::<NodeId>().ok()?;
+        let can_report = self.handles.stewardship.can_run_programs(node)
+            && only_node.is_none_or(|only| only == node);
+        if can_report {
+            return None;
+        }
+
+        let end = AttemptEnd::Late { reason: "its computer was lost".to_owned() };
+        Some(Settlement { task: id, attempt: task.attempt, agent: agent.clone(), end })
+    }
+
+    /// Returns the candidates for each queue, and searches again where the cache has expired.
     async fn candidates(&mut self, queues: Vec<Queue>) -> BTreeMap<Queue, Vec<TaskCandidate>> {
         let now = Instant::now();
         self.candidates.retain(|queue, _| queues.contains(queue));
-        let is_fresh = |at: Instant| now.duration_since(at) < CANDIDATE_TTL;
-        let is_stale =
-            |queue: &Queue| self.candidates.get(queue).is_none_or(|(at, _)| !is_fresh(*at));
-        let stale_queues: Vec<Queue> =
-            queues.iter().filter(|queue| is_stale(queue)).cloned().collect();
+
+        let mut stale_queues = Vec::new();
+        for queue in queues {
+            let is_fresh = self
+                .candidates
+                .get(&queue)
+                .is_some_and(|cached| now.duration_since(cached.found_at) < CANDIDATE_TTL);
+            if !is_fresh {
+                stale_queues.push(queue);
+            }
+        }
+
         if !stale_queues.is_empty() {
             // A stopping node returns no candidates.
-            let new_candidates =
+            let found =
                 self.handles.messages.task_candidates(stale_queues).await.unwrap_or_default();
-            self.candidates.extend(
-                new_candidates.into_iter().map(|(queue, candidates)| (queue, (now, candidates))),
-            );
+            for (queue, candidates) in found {
+                self.candidates.insert(queue, CachedCandidates { found_at: now, candidates });
+            }
         }
+
         self.candidates
             .iter()
-            .map(|(queue, (_, candidates))| (queue.clone(), candidates.clone()))
+            .map(|(queue, cached)| (queue.clone(), cached.candidates.clone()))
             .collect()
     }
 
@@ -214,23 +266,26 @@ impl TaskSteward {
         limits: LoadLimits,
     ) -> bool {
         let DispatchRound { calls, dropped, choices, expired, .. } = round;
+
         for id in dropped {
             if let Some(call) = self.calls.remove(&id) {
                 call.abort();
             }
         }
+
         for call in calls {
             let messages = self.handles.messages.clone();
             let results = self.results.clone();
             let task = call.task;
-            let call = self.tasks.spawn(async move {
+            let abort_handle = self.tasks.spawn(async move {
                 if let Some(settlement) = attempt::run(messages, call).await {
                     // The channel is closed when the node stops.
-                    drop(results.send(settlement).await);
+                    let _ = results.send(settlement).await;
                 }
             });
-            self.calls.insert(task, call);
+            self.calls.insert(task, abort_handle);
         }
+
         let mut commands = Vec::new();
         if !choices.is_empty() {
             commands.push(TaskCommand::Assign { choices, max_in_flight: limits.in_flight });
@@ -241,12 +296,31 @@ impl TaskSteward {
         if !lost_attempts.is_empty() {
             commands.push(TaskCommand::Settle(lost_attempts));
         }
+
         for command in commands {
             if let Err(error) = self.handles.stewardship.propose(command, None).await {
                 tracing::debug!(%error, "task command was not committed; retrying");
                 return false;
             }
         }
+
         true
     }
+}
+
+/// Returns the longest pause after `round`, which ran at the Raft time `clock`.
+fn pause_after(round: &DispatchRound, clock: u64) -> Option<Duration> {
+    let has_stuck_tasks = !round.stuck.is_empty();
+    let until_deadline =
+        round.next_round_at.map(|at| Duration::from_nanos(at.saturating_sub(clock)));
+
+    // While a task waits for an agent, the steward polls for new candidates.
+    let pause = match until_deadline {
+        Some(pause) if has_stuck_tasks => pause.min(CHECK_INTERVAL),
+        Some(pause) => pause,
+        None if has_stuck_tasks => CHECK_INTERVAL,
+        None => return None,
+    };
+
+    Some(pause.max(MIN_PAUSE))
 }

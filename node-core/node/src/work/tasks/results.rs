@@ -1,11 +1,13 @@
 //! Batched proposals of attempt results.
+//!
+//! The result of an attempt at a task, a `Settlement`, counts only once it is in the Raft log.
+//! Results that arrive together share one log entry. The leader refuses a batch if another node has
+//! become the steward of a queue, the member in charge of its tasks; such a batch is retried queue
+//! by queue in the background.
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_cluster_logic::{
-    cluster_state::ClusterState,
-    tasks::{AttemptEnd, Queue, Settlement, TaskCommand, TaskState, Tasks},
-};
+use covey_cluster_logic::tasks::{AttemptEnd, Queue, Settlement, TaskCommand, TaskState, Tasks};
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use tokio::{
     sync::mpsc,
@@ -25,10 +27,12 @@ pub(crate) async fn propose_results(
     mut settlements: mpsc::Receiver<Settlement>,
     interval: Duration,
 ) {
+    // A result that did not fit into the previous batch begins the next one.
     let mut carry_over = None;
     // Tasks that propose results for queues that may have another steward by now. They are aborted
     // when the node stops.
     let mut former_steward_tasks = JoinSet::new();
+
     loop {
         let first = match carry_over.take() {
             Some(first) => first,
@@ -38,6 +42,8 @@ pub(crate) async fn propose_results(
             },
         };
         let next_at = Instant::now() + interval;
+
+        // Add the results that are already waiting, as far as they fit into one log entry.
         let mut bytes = estimated_size(&first);
         let mut batch = vec![first];
         while batch.len() < Tasks::MAX_SUBMISSION {
@@ -49,14 +55,22 @@ pub(crate) async fn propose_results(
             }
             batch.push(settlement);
         }
+
+        // Forget the background tasks that have finished.
         while former_steward_tasks.try_join_next().is_some() {}
-        if let Err(ProposeError::Forbidden) = propose_batch(&consensus, &batch, &settlements).await
-        {
-            for settlements in group_by_queue(batch, |task| queue_of(&consensus, task)) {
+
+        let outcome = propose_batch(&consensus, &batch, &settlements).await;
+        if let Err(ProposeError::Forbidden) = outcome {
+            tracing::debug!(
+                results = batch.len(),
+                "steward has changed; retrying results by queue"
+            );
+            for queue_results in group_by_queue(batch, |task| queue_of(&consensus, task)) {
                 former_steward_tasks
-                    .spawn(propose_as_former_steward(consensus.clone(), settlements));
+                    .spawn(propose_as_former_steward(consensus.clone(), queue_results));
             }
         }
+
         // Skips the timer if no pause is needed, because even a sleep of zero takes a millisecond.
         if Instant::now() < next_at {
             sleep_until(next_at).await;
@@ -83,6 +97,7 @@ async fn propose_batch(
         }
         sleep(RETRY_INTERVAL).await;
     }
+
     Ok(())
 }
 
@@ -93,12 +108,16 @@ async fn propose_batch(
 async fn propose_as_former_steward(consensus: ConsensusHandle, settlements: Vec<Settlement>) {
     let start = Instant::now();
     while propose(&consensus, &settlements).await.is_err() {
-        let is_any_pending = |state: &ClusterState| {
-            settlements.iter().any(|settlement| is_pending(state.tasks(), settlement))
-        };
-        if consensus.group().is_some_and(|group| !group.read_tasks(is_any_pending)) {
-            return;
+        if let Some(group) = consensus.group() {
+            let is_any_pending = group.read_tasks(|state| {
+                settlements.iter().any(|settlement| is_pending(state.tasks(), settlement))
+            });
+            if !is_any_pending {
+                return;
+            }
         }
+
+        // Back off: the pause grows with the time spent so far.
         sleep((start.elapsed() / 10).clamp(RETRY_INTERVAL, MAX_RETRY_INTERVAL)).await;
     }
 }
@@ -106,11 +125,15 @@ async fn propose_as_former_steward(consensus: ConsensusHandle, settlements: Vec<
 /// Returns `true` if the cluster state would accept `settlement`: any end of the running attempt,
 /// or a successful result of an earlier attempt.
 fn is_pending(tasks: &Tasks, settlement: &Settlement) -> bool {
-    tasks.get(settlement.task).is_some_and(|task| {
-        let is_running = matches!(task.state, TaskState::Running { .. });
-        let is_done = matches!(settlement.end, AttemptEnd::Done { .. });
-        is_running && task.attempt == settlement.attempt || is_done && !task.is_over()
-    })
+    let Some(task) = tasks.get(settlement.task) else { return false };
+
+    let is_running = matches!(task.state, TaskState::Running { .. });
+    if is_running && task.attempt == settlement.attempt {
+        return true;
+    }
+
+    let is_success = matches!(settlement.end, AttemptEnd::Done { .. });
+    is_success && !task.is_over()
 }
 
 /// Proposes a batch once; a rejection by the cluster state is final.
@@ -134,18 +157,19 @@ fn group_by_queue(
     for settlement in batch {
         queues.entry(queue_of(settlement.task)).or_default().push(settlement);
     }
+
     queues.into_values()
 }
 
 fn queue_of(consensus: &ConsensusHandle, task: u64) -> Option<Queue> {
-    let find = |state: &ClusterState| Some(state.tasks().get(task)?.spec.queue.clone());
-    consensus.group()?.read_tasks(find)
+    consensus.group()?.read_tasks(|state| Some(state.tasks().get(task)?.spec.queue.clone()))
 }
 
 /// Returns the approximate size in the log, in bytes.
 fn estimated_size(settlement: &Settlement) -> usize {
     /// Size of the numbers and the agent name.
     const OVERHEAD_BYTES: usize = 96;
+
     let text_len = match &settlement.end {
         AttemptEnd::Done { value, .. } => value.size(),
         AttemptEnd::TooLong => 0,
@@ -156,6 +180,7 @@ fn estimated_size(settlement: &Settlement) -> usize {
         | AttemptEnd::NotStarted { reason: text }
         | AttemptEnd::Unable { reason: text } => text.len(),
     };
+
     text_len + OVERHEAD_BYTES
 }
 

@@ -17,6 +17,7 @@ pub(super) const OPEN: &str = "auction.open";
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct BidQuestion {
     pub(super) auction: AuctionView,
+    /// Account of the agent that is asked.
     pub(super) you: BidderAccount,
 }
 
@@ -51,6 +52,7 @@ pub(super) struct RevealReply {
 }
 
 impl RevealReply {
+    /// Returns the offer that reveals the bid; `None` if the nonce is malformed.
     pub(super) fn offer(&self) -> Option<AuctionOffer> {
         Some(AuctionOffer::Reveal { amount: self.amount, nonce: unhex(&self.nonce)? })
     }
@@ -67,6 +69,7 @@ pub(super) async fn call_agent<T: DeserializeOwned>(
     let params = crate::base::json::to_json(question).to_string().into();
     let deadline = Instant::now() + timeout;
     let call = LocalCall::new(method, params, deadline);
+
     match host.call(&agent.name, agent.epoch, call).await {
         Ok(response) => serde_json::from_slice(&response).ok(),
         Err(error) => {

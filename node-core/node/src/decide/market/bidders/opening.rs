@@ -1,4 +1,8 @@
-//! Reveals of sealed bids: from stored openings for the user, and by request for agents.
+//! Reveals the sealed bids of this node's user and agents.
+//!
+//! While an auction is open, a bidder publishes only a *commitment* to its bid. In the reveal
+//! phase, it has to publish the *opening*: the amount and the nonce behind that commitment. The
+//! user's openings are read from the data folder, and agents are asked for theirs.
 
 use std::time::Duration;
 
@@ -21,32 +25,37 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 
 /// Reveals all sealed bids of this node during the reveal phase.
 pub(super) async fn reveal_all(market: Market, host: Host, auction: u64) {
-    let read_unrevealed = || {
-        let agents = host.active_agents();
-        let find = |economics: &Economics, clock| {
-            unrevealed_bids(economics, auction, clock, market.node(), agents)
-        };
-        market.read_local(find).flatten()
-    };
-    while let Some(bids) = read_unrevealed() {
+    while let Some(bids) = read_unrevealed(&market, &host, auction) {
         let reveals = bids.iter().map(|bid| reveal(&market, &host, auction, bid));
         let offers: Vec<(Party, AuctionOffer)> =
             join_all(reveals).await.into_iter().flatten().collect();
-        for offers in offers.chunks(AuctionCommand::MAX_OFFERS) {
-            let command = AuctionCommand::Offer { auction, offers: offers.to_vec() };
+
+        for batch in offers.chunks(AuctionCommand::MAX_OFFERS) {
+            let command = AuctionCommand::Offer { auction, offers: batch.to_vec() };
             if let Err(error) = market.propose(command, None).await {
                 tracing::debug!(auction, %error, "bids are not revealed yet");
             }
         }
+
         sleep(RETRY_DELAY).await;
     }
 }
 
-/// Unrevealed bid.
+/// Reads the unrevealed bids of this node from the local replica; `None` outside the reveal phase,
+/// and without a Raft group.
+fn read_unrevealed(market: &Market, host: &Host, auction: u64) -> Option<Vec<UnrevealedBid>> {
+    let agents = host.active_agents();
+    market.read_local(|economics, clock| {
+        unrevealed_bids(economics, auction, clock, market.node(), agents)
+    })?
+}
+
+/// Sealed bid whose opening is not in the log yet.
 struct UnrevealedBid {
     /// Bidding agent; `None` for the user of this node.
     agent: Option<AgentIdentity>,
     commitment: [u8; 32],
+    /// Parameters of the call that asks the agent for the opening.
     question: BidQuestion,
 }
 
@@ -65,19 +74,25 @@ fn unrevealed_bids(
     if auction.phase != AuctionPhase::Revealing {
         return None;
     }
-    let unrevealed_bid = |agent: Option<AgentIdentity>| {
-        let account = match &agent {
-            Some(agent) => Account::Agent(agent.name.clone()),
-            None => Account::Owner(node),
-        };
-        let commitment = auction.unrevealed_commitment(&account)?;
+
+    let mut bidders = vec![(Account::Owner(node), None)];
+    for agent in agents {
+        bidders.push((Account::Agent(agent.name.clone()), Some(agent)));
+    }
+
+    let mut bids = Vec::new();
+    for (account, agent) in bidders {
+        let Some(commitment) = auction.unrevealed_commitment(&account) else { continue };
+
         let balance = economics.ledger().balance(&account);
-        let auction = auction.view(number, clock, true);
-        let question = BidQuestion { auction, you: BidderAccount { account, balance } };
-        Some(UnrevealedBid { agent, commitment, question })
-    };
-    let bidders = std::iter::once(None).chain(agents.into_iter().map(Some));
-    Some(bidders.filter_map(unrevealed_bid).collect())
+        let question = BidQuestion {
+            auction: auction.view(number, clock, true),
+            you: BidderAccount { account, balance },
+        };
+        bids.push(UnrevealedBid { agent, commitment, question });
+    }
+
+    Some(bids)
 }
 
 /// Returns the offer that reveals `bid`: from the stored opening for the user, or from a call for
@@ -93,6 +108,7 @@ async fn reveal(
         let offer = AuctionOffer::Reveal { amount: opening.amount, nonce: unhex(&opening.nonce)? };
         return Some((Party::Owner, offer));
     };
+
     let reply: RevealReply =
         answer::call_agent(host, agent, OPEN, &bid.question, RESPONSE_TIMEOUT).await?;
     let party = Party::Agent { name: agent.name.clone(), epoch: agent.epoch };

@@ -1,6 +1,10 @@
 //! Bidding rounds: asks the agents of this node for bids until each has won, passed or failed.
+//!
+//! One task runs for each open auction that solicits bids. In each round, it asks the agents that
+//! do not lead, proposes their offers to the Raft log, and waits for the auction to change. In an
+//! auction with a falling price, an agent states its limit once, and the task watches the price.
 
-use std::{collections::BTreeMap, future::pending, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::market::{
     EconomicsResponse, Party,
@@ -30,8 +34,10 @@ pub(super) async fn bid(market: Market, host: Host, auction: u64) {
     let Some(mut changes) = market.subscribe() else { return };
     let mut bidders =
         BiddingAgents { market, auction, agents: BTreeMap::new(), is_recorded: false };
+
     while let Some(view) = bidders.refresh(&host) {
         changes.mark_unchanged();
+
         let agents_to_ask = bidders.eligible_agents(&view);
         if !agents_to_ask.is_empty() {
             bidders.request_bids(&host, &view, agents_to_ask).await;
@@ -39,10 +45,12 @@ pub(super) async fn bid(market: Market, host: Host, auction: u64) {
         if !bidders.is_recorded {
             bidders.record_responses().await;
         }
+
         if !bidders.submit_offers(&view).await {
             sleep(RETRY_DELAY).await;
             continue;
         }
+
         bidders.wait_for_change(&mut changes).await;
     }
 }
@@ -52,10 +60,11 @@ struct BiddingAgents {
     market: Market,
     auction: u64,
     agents: BTreeMap<Name, BiddingAgent>,
-    /// `true` once the solicitation is recorded.
+    /// Whether the log records how many agents were asked.
     is_recorded: bool,
 }
 
+/// Instance of an agent, and its progress in the auction.
 struct BiddingAgent {
     agent: AgentIdentity,
     state: BiddingState,
@@ -77,98 +86,124 @@ enum BiddingState {
     Silent,
 }
 
+/// Offer of an agent that is ready to be proposed.
+struct PendingOffer {
+    agent: Name,
+    party: Party,
+    offer: AuctionOffer,
+}
+
 impl BiddingAgents {
     /// Updates the set of agents that may bid, and returns the auction; `None` once it is no longer
     /// open.
     fn refresh(&mut self, host: &Host) -> Option<AuctionView> {
-        let view = self.market.read_local(|economics, clock| {
-            let auction = economics.auctions().get(self.auction)?;
-            (auction.phase == AuctionPhase::Open).then(|| auction.view(self.auction, clock, true))
-        });
-        let view = view.flatten()?;
-        let is_eligible = |agent: &AgentIdentity| {
-            let qualification = &view.qualification;
-            let account = Account::Agent(agent.name.clone());
-            let party = TradingParty::Agent(agent.clone());
-            let is_capable = qualification
-                .capability
-                .as_ref()
-                .is_none_or(|capability| party.is_capable(capability));
-            account != view.seller && is_capable && qualification.admits(&account)
-        };
-        update_agents(&mut self.agents, host.message_agents().into_iter().filter(is_eligible));
+        let view = self
+            .market
+            .read_local(|economics, clock| {
+                let auction = economics.auctions().get(self.auction)?;
+                if auction.phase != AuctionPhase::Open {
+                    return None;
+                }
+                Some(auction.view(self.auction, clock, true))
+            })
+            .flatten()?;
+
+        let qualified = host.message_agents().into_iter().filter(|agent| may_bid(agent, &view));
+        update_agents(&mut self.agents, qualified);
+
         Some(view)
     }
 
     /// Returns the agents to ask for a bid: those that still bid and do not lead.
     fn eligible_agents(&self, view: &AuctionView) -> Vec<AgentIdentity> {
-        let leads = |name: &Name| view.leader == Some(Account::Agent(name.clone()));
-        let candidates = self.agents.iter();
-        let candidates = candidates
-            .filter(|(name, bidder)| bidder.state == BiddingState::Bidding && !leads(name));
-        candidates.map(|(_, bidder)| bidder.agent.clone()).collect()
+        let mut eligible = Vec::new();
+        for (name, bidder) in &self.agents {
+            let is_leading = matches!(&view.leader, Some(Account::Agent(leader)) if leader == name);
+            if bidder.state == BiddingState::Bidding && !is_leading {
+                eligible.push(bidder.agent.clone());
+            }
+        }
+        eligible
     }
 
     /// Asks the agents in parallel, and records their responses.
     async fn request_bids(&mut self, host: &Host, view: &AuctionView, agents: Vec<AgentIdentity>) {
         let half_remaining = Duration::from_millis(view.remaining_ms.unwrap_or(0) / 2);
         let timeout = RESPONSE_TIMEOUT.min(half_remaining);
+
         let calls = agents.iter().map(|agent| {
             let account = Account::Agent(agent.name.clone());
             let balance =
                 self.market.read_local(|economics, _| economics.ledger().balance(&account));
             let you = BidderAccount { account, balance: balance.unwrap_or_default() };
             let question = BidQuestion { auction: view.clone(), you };
-            async move { answer::call_agent::<BidReply>(host, agent, BID, &question, timeout).await }
+            async move { answer::call_agent(host, agent, BID, &question, timeout).await }
         });
-        let replies = join_all(calls).await;
+        let replies: Vec<Option<BidReply>> = join_all(calls).await;
+
         for (agent, reply) in agents.iter().zip(replies) {
             let Some(bidder) = self.agents.get_mut(&agent.name) else { continue };
             bidder.state = state_after(reply, view.min_bid);
         }
     }
 
-    /// Records the number of agents asked, and those that timed out.
+    /// Records in the log how many agents were asked, and which of them gave no valid response.
     async fn record_responses(&mut self) {
         if self.agents.is_empty() {
             return;
         }
-        let silent = self.agents.iter().filter(|(_, bidder)| bidder.state == BiddingState::Silent);
-        let silent = silent.map(|(name, _)| name.clone()).collect();
+
+        let silent = self
+            .agents
+            .iter()
+            .filter(|(_, bidder)| bidder.state == BiddingState::Silent)
+            .map(|(name, _)| name.clone())
+            .collect();
         let asked = u32::try_from(self.agents.len()).unwrap_or(u32::MAX);
+
         let command = AuctionCommand::Asked { auction: self.auction, asked, silent };
         self.is_recorded = self.market.propose(command, None).await.is_ok();
     }
 
-    /// Submits the pending offers, lowest bid first; returns `false` if a proposal failed.
-    async fn submit_offers(&mut self, view: &AuctionView) -> bool {
+    /// Returns the offers that are ready, in the order of their submission.
+    fn pending_offers(&self, view: &AuctionView) -> Vec<PendingOffer> {
         let current_price = self.price(view);
-        let mut pending_offers: Vec<(Name, Party, AuctionOffer)> = Vec::new();
+
+        let mut offers = Vec::new();
         for (name, bidder) in &self.agents {
             let offer = match &bidder.state {
                 BiddingState::Offering(offer) => offer.clone(),
-                BiddingState::Limit(limit)
-                    if current_price.is_some_and(|price| price <= *limit) =>
-                {
-                    AuctionOffer::Accept(*limit)
-                }
-                BiddingState::Limit(_)
-                | BiddingState::Bidding
-                | BiddingState::Done
-                | BiddingState::Silent => continue,
+                BiddingState::Limit(limit) => match current_price {
+                    Some(price) if price <= *limit => AuctionOffer::Accept(*limit),
+                    _ => continue,
+                },
+                BiddingState::Bidding | BiddingState::Done | BiddingState::Silent => continue,
             };
             let party = Party::Agent { name: name.clone(), epoch: bidder.agent.epoch };
-            pending_offers.push((name.clone(), party, offer));
+            offers.push(PendingOffer { agent: name.clone(), party, offer });
         }
-        pending_offers.sort_by_key(|(_, _, offer)| match offer {
+
+        offers.sort_by_key(|pending| match &pending.offer {
+            // The lowest bid goes first.
             AuctionOffer::Bid(amount) => amount.signed(),
             // The highest price limit goes first.
             AuctionOffer::Accept(limit) => limit.signed().saturating_neg(),
             AuctionOffer::Commit(_) | AuctionOffer::Reveal { .. } => 0,
         });
+        offers
+    }
+
+    /// Submits the pending offers; returns `false` if a proposal failed.
+    async fn submit_offers(&mut self, view: &AuctionView) -> bool {
+        let pending_offers = self.pending_offers(view);
+
         for chunk in pending_offers.chunks(AuctionCommand::MAX_OFFERS) {
-            let offers = chunk.iter().map(|(_, party, offer)| (party.clone(), offer.clone()));
-            let command = AuctionCommand::Offer { auction: self.auction, offers: offers.collect() };
+            let offers = chunk
+                .iter()
+                .map(|pending| (pending.party.clone(), pending.offer.clone()))
+                .collect();
+            let command = AuctionCommand::Offer { auction: self.auction, offers };
+
             match self.market.propose(command, None).await {
                 Ok(EconomicsResponse::Auction(auction::AuctionResponse::Offered(results))) => {
                     self.record_results(chunk, results);
@@ -180,16 +215,19 @@ impl BiddingAgents {
                 }
             }
         }
+
         true
     }
 
+    /// Moves each agent to the state that follows from the result of its offer.
     fn record_results(
         &mut self,
-        offers: &[(Name, Party, AuctionOffer)],
+        offers: &[PendingOffer],
         results: Vec<Result<OfferTaken, AuctionError>>,
     ) {
-        for ((name, _, _), result) in offers.iter().zip(results) {
-            let Some(bidder) = self.agents.get_mut(name) else { continue };
+        for (offer, result) in offers.iter().zip(results) {
+            let Some(bidder) = self.agents.get_mut(&offer.agent) else { continue };
+
             bidder.state = match result {
                 Ok(OfferTaken::Leads { .. })
                 | Err(AuctionError::TooLow { .. } | AuctionError::AlreadyLeading { .. }) => {
@@ -219,15 +257,27 @@ impl BiddingAgents {
 
     /// Waits until the auction or a price may have changed.
     async fn wait_for_change(&self, changes: &mut watch::Receiver<u64>) {
+        // A price falls with time and without log entries, so it has to be polled.
         let has_limits =
             self.agents.values().any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
-        let price_check =
-            async { if has_limits { sleep(CHECK_INTERVAL).await } else { pending().await } };
+
         tokio::select! {
             changed = changes.changed() => if changed.is_err() { sleep(RETRY_DELAY).await },
-            () = price_check => {}
+            () = sleep(CHECK_INTERVAL), if has_limits => {}
         }
     }
+}
+
+/// Returns `true` if `agent` qualifies for the auction, and is not its seller.
+fn may_bid(agent: &AgentIdentity, view: &AuctionView) -> bool {
+    if let Some(capability) = &view.qualification.capability
+        && !TradingParty::Agent(agent.clone()).is_capable(capability)
+    {
+        return false;
+    }
+
+    let account = Account::Agent(agent.name.clone());
+    account != view.seller && view.qualification.admits(&account)
 }
 
 /// Returns the state of an agent after its response to a request with this minimum bid.
@@ -257,12 +307,13 @@ fn update_agents(
 ) {
     let mut old_agents = std::mem::take(agents);
     for agent in local_agents {
-        // A new instance is asked again.
-        let existing =
-            old_agents.remove(&agent.name).filter(|bidder| bidder.agent.epoch == agent.epoch);
         let name = agent.name.clone();
-        let new_bidder = || BiddingAgent { agent, state: BiddingState::Bidding, uncovered_bids: 0 };
-        agents.insert(name, existing.unwrap_or_else(new_bidder));
+        let bidder = match old_agents.remove(&name) {
+            Some(bidder) if bidder.agent.epoch == agent.epoch => bidder,
+            // A new instance is asked again.
+            _ => BiddingAgent { agent, state: BiddingState::Bidding, uncovered_bids: 0 },
+        };
+        agents.insert(name, bidder);
     }
 }
 

@@ -1,5 +1,8 @@
-//! Map of a client of the socket for jobs. The client makes the jobs, since the node may run as
-//! another user, who cannot read their files.
+//! Maps that a client runs through the job socket. A map is a set of jobs, one for each input.
+//!
+//! The client builds the jobs, because the node may run as another user who cannot read their
+//! files. An *attached* map asks the client for jobs as it needs them, and ends with the
+//! connection. A *detached* map receives all jobs first, and then runs without the client.
 
 use std::time::Duration;
 
@@ -25,7 +28,9 @@ const CANCEL_TIMEOUT: Duration = Duration::from_mins(2);
 pub(super) struct AttachedMap {
     class: JobClass,
     supply: JobSupply,
+    /// Task that submits the supplied jobs and waits for them.
     runner: Task,
+    /// Task that passes the events of the runner on to the client.
     reporter: Task,
 }
 
@@ -38,6 +43,7 @@ pub(super) struct MapUpload {
 }
 
 impl AttachedMap {
+    /// Starts a map, which requests jobs and reports results through `messages`.
     pub(super) async fn start(
         control: &Control,
         request: RunMap,
@@ -56,10 +62,11 @@ impl AttachedMap {
         let options = MapOptions { name, size, max_open, reuses_jobs: true };
         let (runner, supply, events) = control.node.parts.maps.attach(options);
         let reporter = Task::spawn(report_events(control.clone(), events, messages));
+
         Ok(Self { class, supply, runner: Task::spawn(runner.run()), reporter })
     }
 
-    /// Passes jobs of the client to the runner.
+    /// Passes jobs of the client to the runner, by index. `None` skips an index.
     pub(super) async fn supply(
         &self,
         control: &Control,
@@ -70,16 +77,23 @@ impl AttachedMap {
         control.caller.check_submitter().await?;
 
         for (index, spec) in jobs {
-            let task = spec.map(|spec| new_task(control, spec, self.class)).transpose()?;
-            self.supply
-                .send(index, task.map(|task| NewTask { attempts: NewTask::ATTEMPTS, ..task }));
+            let Some(spec) = spec else {
+                self.supply.send(index, None);
+                continue;
+            };
+
+            let task = new_task(control, spec, self.class)?;
+            self.supply.send(index, Some(NewTask { attempts: NewTask::ATTEMPTS, ..task }));
         }
+
         Ok(())
     }
 
     /// Cancels the open jobs, and waits for their ends.
     pub(super) async fn cancel(self) {
-        drop((self.supply, self.reporter));
+        drop(self.supply);
+        drop(self.reporter);
+
         if timeout(CANCEL_TIMEOUT, self.runner).await.is_err() {
             tracing::debug!("cannot cancel the map of a disconnected client");
         }
@@ -87,18 +101,20 @@ impl AttachedMap {
 }
 
 impl MapUpload {
+    /// Checks that the client may start this detached map, and begins to collect its jobs.
     pub(super) async fn begin(control: &Control, request: RunMap) -> ApiResult<Self> {
         // The map would outlast a program, and with it the checks of the program's rights.
         control.caller.check_command("map.start").await?;
         control.authorise(Role::Operator).await?;
         control.node.primitives().wait_for_group().await?;
 
-        // The cluster retains the results of no more jobs.
+        // The cluster retains at most this many results.
         let max = Tasks::MAX_ENDED;
         if !(1..=max).contains(&request.size) {
             let reason = format!("a detached map needs 1 to {max} jobs, not {}", request.size);
             return Err(ErrorCode::BadArguments { reason }.into());
         }
+
         Ok(Self { request, jobs: Vec::new(), size: 0 })
     }
 
@@ -109,9 +125,11 @@ impl MapUpload {
         jobs: Vec<(usize, Option<JobSpec>)>,
     ) -> ApiResult<Option<u64>> {
         for (index, spec) in jobs {
+            // A detached map needs every job, in order.
             let is_next = index == self.jobs.len() && index < self.request.size;
-            let Some(spec) = spec.filter(|_| is_next) else {
-                return Err(ErrorCode::bad_value("index", index.to_string()).into());
+            let spec = match spec {
+                Some(spec) if is_next => spec,
+                _ => return Err(ErrorCode::bad_value("index", index.to_string()).into()),
             };
 
             self.size += new_task(control, spec.clone(), JobClass::Map)?.size();
@@ -120,15 +138,18 @@ impl MapUpload {
                 let reason = format!("the commands of a detached map must fit into {max_mib} MiB");
                 return Err(ErrorCode::BadArguments { reason }.into());
             }
+
             self.jobs.push(spec);
         }
+
         if self.jobs.len() < self.request.size {
             return Ok(None);
         }
 
         let RunMap { name, max_open, keep_going, .. } = self.request.clone();
         let prepared = PreparedJobs { jobs: std::mem::take(&mut self.jobs), max_open, keep_going };
-        Ok(Some(control.node.parts.maps.add(MapPlan::from_jobs(name, prepared)).await?))
+        let id = control.node.parts.maps.add(MapPlan::from_jobs(name, prepared)).await?;
+        Ok(Some(id))
     }
 }
 
@@ -149,20 +170,22 @@ async fn report_events(
             MapEvent::Cancelled => reply(&messages, JobReply::Cancelled).await,
         }
     }
+
     reply(&messages, JobReply::MapEnded).await;
 }
 
+/// Fetches the result files of ended jobs, and then reports the jobs to the client.
 async fn report_ends(control: &Control, jobs: Vec<EndedJob>, messages: &mpsc::Sender<Message>) {
     let mut views = Vec::new();
     for EndedJob { index, view, .. } in jobs {
-        // A reused job ends without a submission.
+        // A reused job was never reported as submitted, so the client has no access to it yet.
         grant_access(control, &[view.job]);
         fetch_result(control, &view).await;
         views.push((index, view));
     }
 
-    for views in views.chunks(MAX_JOBS_PER_MESSAGE) {
-        reply(messages, JobReply::Results(views.to_vec())).await;
+    for batch in views.chunks(MAX_JOBS_PER_MESSAGE) {
+        reply(messages, JobReply::Results(batch.to_vec())).await;
     }
 }
 
@@ -201,5 +224,6 @@ async fn try_send_results(
         };
         reply(messages, result).await;
     }
+
     Ok(())
 }

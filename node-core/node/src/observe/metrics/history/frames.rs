@@ -1,8 +1,8 @@
-//! Format of a file of the history.
+//! File format of the metric history.
 //!
 //! A file begins with a magic number that includes the format version. Each frame has a length, a
-//! body and a checksum, and an invalid frame ends the file. The body is a record, preceded by the
-//! id of the file from which the record was merged.
+//! body and a checksum, and an invalid frame ends the file. The body is a record, preceded by its
+//! *origin*: the id of the file of finer records from which it was merged, if any.
 
 use std::{
     collections::BTreeSet,
@@ -39,10 +39,13 @@ pub(super) fn append(
     let mut bytes = if offset == 0 { MAGIC.to_vec() } else { Vec::new() };
     for record in records {
         let body = wire::to_bytes(&(origin, record)).map_err(io::Error::other)?;
-        bytes.extend(u32::try_from(body.len()).map_err(io::Error::other)?.to_le_bytes());
+        let len = u32::try_from(body.len()).map_err(io::Error::other)?;
+
+        bytes.extend(len.to_le_bytes());
         bytes.extend(&body);
         bytes.extend(checksum(&body).to_le_bytes());
     }
+
     write_from(path, offset as u64, &bytes)
 }
 
@@ -52,6 +55,7 @@ pub(super) fn write_from(path: &Path, offset: u64, bytes: &[u8]) -> io::Result<(
     if file.metadata()?.len() > offset {
         file.set_len(offset)?;
     }
+
     file.seek(SeekFrom::End(0))?;
     file.write_all(bytes)
 }
@@ -68,27 +72,38 @@ pub(super) fn records(
 ) -> impl Iterator<Item = MetricRecord> {
     // A compaction that a crash interrupted is repeated, and writes its records again.
     let mut seen = BTreeSet::new();
+
     bodies(bytes).filter_map(move |body| {
         // An intact record of a later version may not decode, and must not hide the next records.
         let (origin, record): (Option<u64>, MetricRecord) = wire::from_bytes(body).ok()?;
-        let is_new =
-            |origin| !skipped_origins.contains(&origin) && seen.insert((origin, record.at));
-        origin.is_none_or(is_new).then_some(record)
+        let Some(origin) = origin else { return Some(record) };
+        if skipped_origins.contains(&origin) {
+            return None;
+        }
+
+        let is_new = seen.insert((origin, record.at));
+        if is_new { Some(record) } else { None }
     })
 }
 
+/// Iterates over the bodies of the frames, up to the first frame that is torn or damaged.
 fn bodies(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     let mut rest = bytes.strip_prefix(MAGIC).unwrap_or_default();
+
     iter::from_fn(move || {
-        let (len, tail) = rest.split_first_chunk()?;
-        let (body, tail) =
-            tail.split_at_checked(usize::try_from(u32::from_le_bytes(*len)).ok()?)?;
+        let (len_bytes, tail) = rest.split_first_chunk()?;
+        let len = usize::try_from(u32::from_le_bytes(*len_bytes)).ok()?;
+        let (body, tail) = tail.split_at_checked(len)?;
         let (stored_checksum, tail) = tail.split_first_chunk()?;
         rest = tail;
-        (checksum(body) == u64::from_le_bytes(*stored_checksum)).then_some(body)
+
+        let is_intact = checksum(body) == u64::from_le_bytes(*stored_checksum);
+        if is_intact { Some(body) } else { None }
     })
 }
 
+/// Returns the first eight bytes of the hash of `body`.
 fn checksum(body: &[u8]) -> u64 {
-    u64::from_le_bytes(blake3::hash(body).as_bytes().first_chunk().copied().unwrap_or_default())
+    let hash = blake3::hash(body);
+    u64::from_le_bytes(hash.as_bytes().first_chunk().copied().unwrap_or_default())
 }

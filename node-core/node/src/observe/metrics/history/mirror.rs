@@ -1,6 +1,8 @@
-//! Byte-for-byte copy of a history: the keeper states the end of each file, and gets the rest.
+//! Protocol that keeps a byte-for-byte copy of another member's metric history.
 //!
-//! Neither side remembers anything, so an exchange may be lost or repeated.
+//! The files of a history only grow. The member with the copy therefore states where each of its
+//! files ends, and the owner responds with the bytes that follow and with the files that have
+//! expired. Neither side remembers anything, so an exchange may be lost or repeated.
 
 use std::{
     collections::BTreeMap,
@@ -25,7 +27,8 @@ const TAIL_LEN: u64 = 8;
 /// Query for the parts of a member's history that a copy lacks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MirrorQuery {
-    /// `true` to compare only the files of slices. The others change only when one of these expires.
+    /// Whether only the files of the finest tier are compared. The files of the other tiers change
+    /// only when a file of the finest tier expires.
     is_recent_only: bool,
     files: BTreeMap<HistoryFile, FileEnd>,
 }
@@ -48,12 +51,14 @@ struct FileEnd {
 /// Changes that bring a copy closer to its original.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MirrorUpdate {
+    /// Files of the copy that the original no longer has.
     expired: Vec<HistoryFile>,
     parts: Vec<FilePart>,
     /// `true` if the copy equals the original after this update.
     pub(crate) is_complete: bool,
 }
 
+/// Bytes that replace the contents of a file from `offset` on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct FilePart {
     file: HistoryFile,
@@ -69,6 +74,7 @@ impl MetricHistory {
             let len = self.len_of(&[file]);
             files.insert(file, FileEnd { len, tail: self.tail(file, len)? });
         }
+
         Ok(MirrorQuery { is_recent_only: was_complete && !files.is_empty(), files })
     }
 
@@ -77,6 +83,9 @@ impl MetricHistory {
         let files = self.newest_files(query.is_recent_only)?;
         let expired: Vec<_> =
             query.files.keys().copied().filter(|file| !files.contains(file)).collect();
+
+        // The expired file was merged into a tier that this query does not cover. An empty,
+        // incomplete update makes the next query cover all tiers.
         if query.is_recent_only && !expired.is_empty() {
             return Ok(MirrorUpdate::default());
         }
@@ -86,12 +95,17 @@ impl MetricHistory {
         for file in files {
             let offset = match query.files.get(&file) {
                 Some(end) if self.tail(file, end.len)? == end.tail => end.len,
-                Some(_) | None => 0,
+                // The copy lacks the file, or has diverged from it.
+                _ => 0,
             };
+
             let bytes = self.read_part(file, offset, room)?;
             room -= bytes.len() as u64;
-            parts.extend((!bytes.is_empty()).then_some(FilePart { file, offset, bytes }));
+            if !bytes.is_empty() {
+                parts.push(FilePart { file, offset, bytes });
+            }
         }
+
         Ok(MirrorUpdate { expired, parts, is_complete: room > 0 })
     }
 
@@ -103,16 +117,20 @@ impl MetricHistory {
 
         fs::create_dir_all(&self.folder)?;
         for part in &update.parts {
-            // The current file of each tier comes on top of the limit of that tier.
+            // The limits of the tiers add up to twice `max_len`, and the current file of each tier
+            // comes on top.
             let files = self.newest_files(false)?;
             if files.len() >= MAX_FILES || self.len_of(&files) > 3 * self.max_len {
                 return Err(io::ErrorKind::QuotaExceeded.into());
             }
+
             frames::write_from(&self.path(part.file), part.offset, &part.bytes)?;
         }
+
         Ok(())
     }
 
+    /// Returns the files of all tiers, or only of the finest tier, newest first.
     fn newest_files(&self, is_recent_only: bool) -> io::Result<Vec<HistoryFile>> {
         let mut files = Vec::new();
         for tier in HistoryTier::ALL {
@@ -123,6 +141,7 @@ impl MetricHistory {
         Ok(files)
     }
 
+    /// Reads the last bytes before `end`.
     fn tail(&self, file: HistoryFile, end: u64) -> io::Result<Vec<u8>> {
         self.read_part(file, end.saturating_sub(TAIL_LEN), end.min(TAIL_LEN))
     }

@@ -1,4 +1,8 @@
 //! Plans for pasted and edited compose texts.
+//!
+//! A *draft* names a text to start from, and the changes that a person has made to it. This module
+//! applies the changes, and reads the result as a plan; it stores nothing. A mistake in the text is
+//! an ordinary outcome that the editor shows, so it is the inner error of a nested `Result`.
 
 use std::{collections::BTreeMap, env, path::Path};
 
@@ -55,55 +59,63 @@ pub enum DraftBase {
     NewHome { revision: String },
 }
 
+/// Text that a draft changes.
+struct BaseText {
+    sources: StackSources,
+    /// Origin of the text.
+    document: ProjectDocument,
+    /// Whether the folder of the stack is on this computer, and may be read.
+    disk: DiskAccess,
+}
+
 /// Returns the plan for a draft of the stack `name`, or the mistake in its text.
 pub(crate) async fn plan(
     node: &NodeHandle,
     name: &Name,
     draft: StackDraft,
 ) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
-    let (mut sources, mut document, disk) = base(node, name, &draft.base).await?;
+    let BaseText { mut sources, mut document, disk } = base(node, name, &draft.base).await?;
     let unedited = sources.files_to_write();
-    let is_stored = !matches!(draft.base, DraftBase::Empty | DraftBase::File);
-    let stored = is_stored.then(|| sources.stack()).flatten();
+    let stored = match draft.base {
+        DraftBase::Stored { .. } | DraftBase::NewHome { .. } => sources.stack(),
+        DraftBase::Empty | DraftBase::File => None,
+    };
     let stored_choices = stored.map(|stack| stack.mount_choices).unwrap_or_default();
+
     edit(&mut sources, &draft);
-    document.is_edited |= document.file.is_some() && sources.files_to_write() != unedited;
+    if document.file.is_some() && sources.files_to_write() != unedited {
+        document.is_edited = true;
+    }
 
     let mut plan = match read(node, sources, disk, &draft.base).await? {
         Ok(plan) => plan,
         Err(error) => return Ok(Err(error)),
     };
+
     let mut contents = contents::read_for(node, &plan).await?;
     if draft.base == DraftBase::Empty || draft.reset == Some(true) {
+        // Outside changes are found by comparison with the stored text. Without it, none are kept.
         contents.texts.clear();
     }
 
     let Some(stack) = plan.agents.iter_mut().find(|agent| agent.sources.is_some()) else {
         return Ok(Err("the text has no service to run".to_owned().into()));
     };
-    if stack.spec.name != *name {
-        let message = format!(
-            "the stack is called {name}, but its text calls it {}; change or remove `name`",
-            stack.spec.name
-        );
-        return Ok(Err(message.into()));
-    }
-    if let Some(path) = new_own_path(stack, &contents).filter(|_| disk == DiskAccess::None) {
-        let message = format!(
-            "only the computer with the folder of {name} can create and protect {path}; add this \
-             mount there, or use a named volume"
-        );
-        return Ok(Err(message.into()));
+    if let Some(mistake) = find_mistake(name, stack, &contents, disk) {
+        return Ok(Err(mistake.into()));
     }
 
     stack.spec.set_document(Some(document));
-    // The stored text may have another author, whose choice is no consent on this computer.
+
+    // Someone else may have written the stored text, so its choice of `data` for a mount does not
+    // count as consent on this computer.
     stack.mount_choices.retain(|source, class| {
-        *class != MountClass::Data || stored_choices.get(source) != Some(&MountClass::Data)
+        let was_data = stored_choices.get(source) == Some(&MountClass::Data);
+        !(*class == MountClass::Data && was_data)
     });
     stack.mount_choices.extend(draft.mounts.unwrap_or_default());
 
-    // Applying the plan grants its mounts, and the person sees only those of the text.
+    // Applying the plan grants all its mounts, but the person sees only the mounts in the text.
     let stated = bind_mounts(stack);
     contents.keep_outside_changes(stack);
     if let Some(mount) = bind_mounts(stack).iter().find(|mount| !stated.contains(mount)) {
@@ -117,7 +129,34 @@ pub(crate) async fn plan(
     if matches!(draft.base, DraftBase::NewHome { .. }) {
         take_home(node, stack, &contents).await?;
     }
+
     Ok(Ok(plan))
+}
+
+/// Returns the reason why a valid text cannot become the text of the stack `name`, if any.
+fn find_mistake(
+    name: &Name,
+    stack: &ImportedAgent,
+    contents: &ClusterContents,
+    disk: DiskAccess,
+) -> Option<String> {
+    if stack.spec.name != *name {
+        return Some(format!(
+            "the stack is called {name}, but its text calls it {}; change or remove `name`",
+            stack.spec.name
+        ));
+    }
+
+    if disk == DiskAccess::None
+        && let Some(path) = new_own_path(stack, contents)
+    {
+        return Some(format!(
+            "only the computer with the folder of {name} can create and protect {path}; add this \
+             mount there, or use a named volume"
+        ));
+    }
+
+    None
 }
 
 /// Makes this computer the home of a planned stack, and its preferred computer.
@@ -129,7 +168,8 @@ async fn take_home(
     let name = stack.spec.name.clone();
     let home = contents.agent(&name).and_then(|old| old.spec.compose_project()?.home);
     let views = node.view_now().await?;
-    if let Some(member) = views.nodes.iter().find(|it| Some(it.id) == home && !it.this) {
+    if let Some(member) = views.nodes.iter().find(|member| Some(member.id) == home && !member.this)
+    {
         return Err(StackTextError::HomeIsMember { name, computer: member.name.clone() });
     }
 
@@ -141,38 +181,48 @@ async fn take_home(
 /// Returns the bind mounts of all services, as `SOURCE:TARGET[:OPTIONS]`.
 fn bind_mounts(stack: &ImportedAgent) -> Vec<String> {
     let Some(project) = stack.spec.compose_project() else { return Vec::new() };
-    let volumes = project.services.values().flat_map(|service| &service.volumes);
-    volumes.filter(|volume| volume.starts_with('/')).cloned().collect()
+    project
+        .services
+        .values()
+        .flat_map(|service| &service.volumes)
+        .filter(|volume| volume.starts_with('/'))
+        .cloned()
+        .collect()
 }
 
-/// Returns a path in the folder of a stack that is outside of all its present mounts.
+/// Returns a planned mount in the folder of a stack that lies outside all its present mounts.
 fn new_own_path<'a>(stack: &'a ImportedAgent, contents: &ClusterContents) -> Option<&'a str> {
     let folder = &stack.sources.as_ref()?.folder;
     let known = contents.agent(&stack.spec.name)?.spec.compose_project()?.mount_sources();
-    stack.spec.compose_project()?.mount_sources().into_iter().find(|source| {
+    let planned = stack.spec.compose_project()?.mount_sources();
+
+    planned.into_iter().find(|source| {
         let path = Path::new(source);
         path.starts_with(folder) && !known.iter().any(|outer| path.starts_with(outer))
     })
 }
 
-/// Returns the text that a draft changes, its origin, and whether its folder is on this computer.
+/// Loads the text that a draft changes.
 async fn base(
     node: &NodeHandle,
     name: &Name,
     base: &DraftBase,
-) -> Result<(StackSources, ProjectDocument, DiskAccess), StackTextError> {
+) -> Result<BaseText, StackTextError> {
     let stored = StoredStack::read(node, name, None).await;
+
     match base {
         DraftBase::Empty => {
             let home = env::home_dir().ok_or(StackTextError::NoHome)?;
             let folder = home.join(PASTED_STACKS).join(name.as_str());
+
+            // A text that is pasted over an existing stack keeps the values of its variables.
             let mut environment = stored.map(|stored| stored.sources.values()).unwrap_or_default();
             environment.remove("PWD");
             environment.insert("HOME".to_owned(), home.display().to_string());
 
             let file = folder.join("compose.yaml");
             let sources = StackSources { file, folder, environment, ..StackSources::default() };
-            Ok((sources, ProjectDocument::default(), DiskAccess::Read))
+            Ok(BaseText { sources, document: ProjectDocument::default(), disk: DiskAccess::Read })
         }
         DraftBase::Stored { revision } | DraftBase::NewHome { revision } => {
             let stored = stored?;
@@ -182,16 +232,18 @@ async fn base(
 
             let is_local = stored.is_local(node).await?;
             let disk = if is_local { DiskAccess::Read } else { DiskAccess::None };
-            Ok((stored.sources, stored.document, disk))
+            Ok(BaseText { sources: stored.sources, document: stored.document, disk })
         }
         DraftBase::File => {
             let stored = stored?;
             let sources = stored.on_disk(node).await?;
-            Ok((sources, ProjectDocument { is_edited: false, ..stored.document }, DiskAccess::Read))
+            let document = ProjectDocument { is_edited: false, ..stored.document };
+            Ok(BaseText { sources, document, disk: DiskAccess::Read })
         }
     }
 }
 
+/// Applies the changes of a draft to a text.
 fn edit(sources: &mut StackSources, draft: &StackDraft) {
     for StackFile { name, text } in draft.files.iter().flatten() {
         sources.set_file(Path::new(name), text.clone());
@@ -200,6 +252,7 @@ fn edit(sources: &mut StackSources, draft: &StackDraft) {
         let file = if file.is_empty() { sources.dot_env() } else { file.into() };
         sources.set_variable(&file, name, value.as_deref());
     }
+
     sources.profiles.extend(draft.profiles.iter().flatten().cloned());
     sources.plain.extend(draft.plain.iter().flatten().cloned());
 
@@ -210,7 +263,7 @@ fn edit(sources: &mut StackSources, draft: &StackDraft) {
     }
 }
 
-/// Reads the plan of a text. The files on the disk may name further ones in their closed folder.
+/// Reads the plan of a text.
 async fn read(
     node: &NodeHandle,
     sources: StackSources,
@@ -219,13 +272,17 @@ async fn read(
 ) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
     let mut options = sources.options(disk);
     loop {
-        let (path, attempt) = (sources.file.clone(), options.clone());
-        let mut error =
-            match spawn_blocking(move || covey_import::plan_file(&path, &attempt)).await? {
-                Ok(plan) => return Ok(Ok(plan)),
-                Err(error) => error,
-            };
+        let compose_file = sources.file.clone();
+        let attempt = options.clone();
+        let planned =
+            spawn_blocking(move || covey_import::plan_file(&compose_file, &attempt)).await?;
+        let mut error = match planned {
+            Ok(plan) => return Ok(Ok(plan)),
+            Err(error) => error,
+        };
 
+        // A file on the disk may name a further file in a folder that is closed to the node's user.
+        // That file is fetched through the container engine for the next attempt.
         if let Some(path) = &error.unreadable
             && *base == DraftBase::File
             && !options.files.contains_key(path)
@@ -234,7 +291,9 @@ async fn read(
             continue;
         }
 
-        error.message = error.message.replace(&sources.folder.join("").display().to_string(), "");
+        // People know the files by their names within the folder of the stack.
+        let folder_prefix = sources.folder.join("").display().to_string();
+        error.message = error.message.replace(&folder_prefix, "");
         error.unreadable = error.unreadable.map(|path| sources.label(&path).into());
         return Ok(Err(error));
     }

@@ -1,4 +1,7 @@
-//! Files that the text of a stack came from. They are written only on request.
+//! Files that the text of a stack came from.
+//!
+//! An edit changes only the text that the cluster stores, so the user's compose files can fall
+//! behind it. This module compares the two, and writes the files, but only when a person asks.
 
 use std::{io, path::Path};
 
@@ -13,15 +16,23 @@ use super::{StackTextError, StoredStack};
 use crate::NodeHandle;
 
 impl StoredStack {
-    /// Returns `true` if this node may use its disk for the paths in the text. Those of another
-    /// author count only if that author could also mount them here.
+    /// Returns `true` if this node may use its disk for the paths in the text. A text that another
+    /// member wrote is trusted only if that member could also mount these paths here.
     pub(crate) async fn is_local(&self, node: &NodeHandle) -> Result<bool, StackTextError> {
         let views = node.view_now().await?;
-        let is_open = views.nodes.iter().any(|it| it.this && it.programs == ProgramPolicy::Cluster);
+        let runs_any_program = views
+            .nodes
+            .iter()
+            .any(|member| member.this && member.programs == ProgramPolicy::Cluster);
 
         let parts = node.read(Node::text_parts).await?;
-        let is_own = |name| parts.iter().any(|part| part.name == name && part.owner == node.id());
-        let is_trusted = is_open || self.document.parts.iter().cloned().all(is_own);
+        let is_own_text = self
+            .document
+            .parts
+            .iter()
+            .all(|name| parts.iter().any(|part| part.name == *name && part.owner == node.id()));
+
+        let is_trusted = runs_any_program || is_own_text;
         Ok(self.document.node == Some(node.id()) && is_trusted)
     }
 
@@ -35,6 +46,8 @@ impl StoredStack {
         for (path, file) in &mut sources.files {
             file.text = read(node, path).await?;
         }
+
+        // Stored values only fill the gaps that the files leave.
         let environment = std::mem::take(&mut sources.environment);
         sources.add_defaults(environment);
         Ok(sources)
@@ -66,6 +79,8 @@ pub(crate) async fn save_file(
     let folder = &stack.sources.folder;
     let mut files = stack.sources.files_to_write();
     files.retain(|path, _| seen.iter().any(|diff| diff.name == stack.sources.label(path)));
+
+    // All paths are checked first, so that a forbidden link leaves every file as it was.
     for path in files.keys().cloned() {
         let result = node.parts.host.check_links(folder, &path).await;
         result.map_err(|error| StackTextError::File { path, error })?;
@@ -75,17 +90,28 @@ pub(crate) async fn save_file(
         result.map_err(|error| StackTextError::File { path, error })?;
     }
 
-    // A further version would abandon an update that is on trial.
+    clear_edited(node, name, &stack.document).await
+}
+
+/// Records that the files of a stack have the text `saved`, unless the text has changed again.
+async fn clear_edited(
+    node: &NodeHandle,
+    name: &Name,
+    saved: &ProjectDocument,
+) -> Result<(), StackTextError> {
+    // The record is a new version of the stack, which would abandon an update that is on trial.
     let agent = name.clone();
     let versions = node.read(move |node| node.spec_versions(&agent)).await?;
     let is_updating =
-        versions.iter().any(|it| matches!(it.state, SpecVersionState::Updating { .. }));
+        versions.iter().any(|version| matches!(version.state, SpecVersionState::Updating { .. }));
+
     let latest = StoredStack::read(node, name, None).await?;
-    if latest.document.is_edited && latest.document == stack.document && !is_updating {
+    if latest.document.is_edited && latest.document == *saved && !is_updating {
         let mut spec = AgentSpec::clone(&latest.spec);
         spec.set_document(Some(ProjectDocument { is_edited: false, ..latest.document }));
         node.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
     }
+
     Ok(())
 }
 
@@ -93,6 +119,7 @@ pub(crate) async fn save_file(
 pub(crate) async fn read(node: &NodeHandle, path: &Path) -> Result<Option<String>, StackTextError> {
     let absent = [io::ErrorKind::NotFound, io::ErrorKind::IsADirectory];
     let bytes = node.parts.host.read_path(path).await;
+
     match bytes.and_then(|bytes| String::from_utf8(bytes).map_err(io::Error::other)) {
         Ok(text) => Ok(Some(text)),
         Err(error) if absent.contains(&error.kind()) => Ok(None),

@@ -1,8 +1,13 @@
-//! Storage of compose texts as secrets. A text is written before the version that refers to it.
+//! Storage of compose texts as secrets.
+//!
+//! A text contains the passwords of its stack, so only members that may read all of them may read
+//! the text. A secret is limited in size, so the text is split into *parts*, which the
+//! specification lists in its `ProjectDocument`. The parts are written before the version of the
+//! specification that refers to them.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use covey_import::{ClusterContents, ImportedAgent, StackSources};
+use covey_import::{ClusterContents, ImportedAgent, ImportedSecret, StackSources};
 use covey_node_logic::{Command, Node};
 use covey_os::{clock, entropy};
 use covey_types::{
@@ -21,8 +26,8 @@ use crate::{
     operations::apply::{PlanError, contents},
 };
 
-/// Least age of a text that is removed because no version uses it. The operation that wrote a
-/// younger one may still write its version.
+/// Minimum age at which a text that no version uses is removed. The operation that wrote a younger
+/// text may be about to write its version.
 const UNUSED_TIME: Duration = Duration::from_hours(1);
 
 /// Version of a stack, with its text.
@@ -34,23 +39,28 @@ pub(crate) struct StoredStack {
 }
 
 impl StoredStack {
-    /// Reads a kept version of a stack; for `None`, the one in effect.
+    /// Reads a kept version of a stack; for `None`, the version in effect.
     pub(crate) async fn read(
         node: &NodeHandle,
         name: &Name,
         version: Option<u32>,
     ) -> Result<Self, StackTextError> {
         let agent = name.clone();
-        let find = move |node: &Node| match version {
-            Some(number) => node.spec_version(&agent, number).cloned(),
-            None => node.spec(&agent).cloned(),
-        };
-        let no_text = || StackTextError::NoText(name.clone());
-        let spec = node.read(find).await?.ok_or_else(no_text)?;
-        let document = spec.document().cloned().ok_or_else(no_text)?;
+        let spec = node
+            .read(move |node| match version {
+                Some(number) => node.spec_version(&agent, number).cloned(),
+                None => node.spec(&agent).cloned(),
+            })
+            .await?;
 
-        let sources = load(node, &spec).await?;
-        let sources = sources.ok_or_else(|| StackTextError::Unreadable(name.clone()))?;
+        let Some(spec) = spec else { return Err(StackTextError::NoText(name.clone())) };
+        let Some(document) = spec.document().cloned() else {
+            return Err(StackTextError::NoText(name.clone()));
+        };
+        let Some(sources) = load(node, &spec).await? else {
+            return Err(StackTextError::Unreadable(name.clone()));
+        };
+
         Ok(Self { spec, document, sources })
     }
 }
@@ -61,9 +71,11 @@ pub(crate) async fn load(
     spec: &AgentSpec,
 ) -> Result<Option<StackSources>, AskError> {
     let Some(document) = spec.document().cloned() else { return Ok(None) };
-    let parts = node.read(move |node| node.open_secrets(&document.parts)).await?;
+    let Ok(parts) = node.read(move |node| node.open_secrets(&document.parts)).await? else {
+        return Ok(None);
+    };
 
-    let text: String = parts.iter().flatten().map(|(_, part)| part.reveal()).collect();
+    let text: String = parts.iter().map(|(_, part)| part.reveal()).collect();
     Ok(serde_json::from_str(&text).ok())
 }
 
@@ -76,23 +88,31 @@ pub(crate) async fn store(
     let (Some(sources), Some(document)) = (&agent.sources, agent.spec.document()) else {
         return Ok(());
     };
+
     let mut document = document.clone();
     document.node = document.node.or(Some(node.id()));
 
+    // The counter makes the specification differ even if only the value of a secret changes.
     let old = contents.agent(&agent.spec.name).map(|old| &old.spec);
-    let sets_secrets = agent.secrets.iter().any(|it| !contents.has_secret(&it.name, &it.value));
-    document.secret_changes =
-        old.map_or(0, |old| old.secret_changes().wrapping_add(sets_secrets.into()));
+    let sets_secrets =
+        agent.secrets.iter().any(|secret| !contents.has_secret(&secret.name, &secret.value));
+    document.secret_changes = match old {
+        Some(old) if sets_secrets => old.secret_changes().wrapping_add(1),
+        Some(old) => old.secret_changes(),
+        None => 0,
+    };
 
     let is_stored = contents.texts.get(&agent.spec.name) == Some(sources);
-    document.parts = match old.and_then(AgentSpec::document).filter(|_| is_stored) {
-        Some(present) => present.parts.clone(),
-        None => write_parts(node, &agent.spec, &sources.encode()).await?,
+    document.parts = match old.and_then(AgentSpec::document) {
+        Some(present) if is_stored => present.parts.clone(),
+        _ => write_parts(node, &agent.spec, &sources.encode()).await?,
     };
+
     agent.spec.set_document(Some(document));
     Ok(())
 }
 
+/// Stores `text` as secrets under a new random revision, and returns their names in order.
 async fn write_parts(
     node: &NodeHandle,
     spec: &AgentSpec,
@@ -113,31 +133,43 @@ async fn write_parts(
         node.execute(Command::SetSecret { name, value, audience: Some(audience.clone()) }).await?;
         text = rest;
     }
+
     Ok(parts)
 }
 
 /// Returns the operators that may read all secrets of a stack, whose values its text contains.
 async fn audience_of(node: &NodeHandle, spec: &AgentSpec) -> Result<Audience, AskError> {
     let mut restricted = node.read(Node::secrets).await?;
-    restricted.retain(|it| spec.secrets.contains(&it.name) && it.audience != Audience::Operators);
+    restricted.retain(|secret| {
+        spec.secrets.contains(&secret.name) && secret.audience != Audience::Operators
+    });
     if restricted.is_empty() {
         return Ok(Audience::Operators);
     }
 
     let views = node.view_now().await?;
-    let operators = views.nodes.iter().filter(|member| member.role >= Role::Operator);
-    let readers = operators.filter(|member| {
-        restricted.iter().all(|it| it.audience.includes(it.owner, member.id, Some(member.role)))
-    });
-    Ok(Audience::Only(readers.map(|member| member.id).collect()))
+    let readers = views
+        .nodes
+        .iter()
+        .filter(|member| member.role >= Role::Operator)
+        .filter(|member| {
+            restricted
+                .iter()
+                .all(|secret| secret.audience.includes(secret.owner, member.id, Some(member.role)))
+        })
+        .map(|member| member.id)
+        .collect();
+    Ok(Audience::Only(readers))
 }
 
 /// Adjusts the readers of each text that has a value of `secret`, whose readers have changed.
 pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Result<(), AskError> {
     let mut specs = node.read(kept_specs).await?;
     specs.retain(|spec| spec.secrets.contains(secret));
+
     for spec in specs {
         let Some(document) = spec.document() else { continue };
+
         let audience = audience_of(node, &spec).await?;
         for part in node.read(Node::text_parts).await? {
             if document.parts.contains(&part.name) && part.audience != audience {
@@ -146,17 +178,19 @@ pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Re
             }
         }
     }
+
     Ok(())
 }
 
-/// Removes the texts of this node that no kept version uses. The version for the text of another
-/// node may not have arrived yet.
+/// Removes the texts of this node that no kept version uses. Texts of other nodes are left alone,
+/// because the version that uses such a text may not have arrived here yet.
 async fn remove_unused(node: &NodeHandle) -> Result<(), AskError> {
     let (specs, parts) = node.read(|node| (kept_specs(node), node.text_parts())).await?;
-    let mut used = BTreeSet::new();
-    for spec in &specs {
-        used.extend(spec.document().into_iter().flat_map(|document| &document.parts));
-    }
+    let used: BTreeSet<&SecretName> = specs
+        .iter()
+        .filter_map(|spec| spec.document())
+        .flat_map(|document| &document.parts)
+        .collect();
 
     for part in parts {
         let is_old = clock::wall().since(part.at) > UNUSED_TIME;
@@ -164,6 +198,7 @@ async fn remove_unused(node: &NodeHandle) -> Result<(), AskError> {
             node.execute(Command::RemoveSecret { name: part.name }).await?;
         }
     }
+
     Ok(())
 }
 
@@ -178,7 +213,10 @@ pub(crate) async fn outside_changes(
     spec: &AgentSpec,
 ) -> Result<Vec<FieldChange>, PlanError> {
     let mut contents = contents::read(node, spec.secrets.clone()).await?;
-    contents.texts.extend(load(node, spec).await?.map(|text| (spec.name.clone(), text)));
+    if let Some(text) = load(node, spec).await? {
+        contents.texts.insert(spec.name.clone(), text);
+    }
+
     Ok(contents.outside_changes(spec))
 }
 
@@ -188,21 +226,29 @@ pub(crate) async fn secrets_for_rollback(
     node: &NodeHandle,
     target: &AgentSpec,
 ) -> Result<Vec<(SecretName, SecretValue)>, AskError> {
-    let present = StoredStack::read(node, &target.name, None).await.ok();
-    let texts = [present.map(|present| present.sources), load(node, target).await?];
-    let [Some(present), Some(wanted)] = texts.map(|text| Some(text?.stack()?.secrets)) else {
-        return Ok(Vec::new());
-    };
+    let present_stack = StoredStack::read(node, &target.name, None).await.ok();
+    let target_text = load(node, target).await?;
+
+    let present = present_stack.and_then(|stack| stated_secrets(&stack.sources));
+    let wanted = target_text.as_ref().and_then(stated_secrets);
+    let (Some(present), Some(wanted)) = (present, wanted) else { return Ok(Vec::new()) };
 
     let mut secrets = Vec::new();
     for secret in wanted {
         let name = secret.name.clone();
         let stored = node.read(move |node| Some(node.secret_values(&name)?.present)).await?;
+
         let stated = present.iter().find(|stated| stated.name == secret.name);
         let follows_text = stated.is_none_or(|stated| stored.as_ref() == Some(&stated.value));
         if follows_text && stored.as_ref() != Some(&secret.value) {
             secrets.push((secret.name, secret.value));
         }
     }
+
     Ok(secrets)
+}
+
+/// Returns the secrets to which a text gives values; `None` if it does not describe a stack.
+fn stated_secrets(text: &StackSources) -> Option<Vec<ImportedSecret>> {
+    text.stack().map(|stack| stack.secrets)
 }

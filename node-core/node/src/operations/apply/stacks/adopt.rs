@@ -1,4 +1,9 @@
 //! Steps of an adoption up to the creation of its agent, and the grants of any applied stack.
+//!
+//! An *adoption* turns a project that Compose runs into an agent. The data is copied while the old
+//! containers still run, so that the project is down only briefly. Each phase is written to a
+//! journal first, so that it can be undone after a failure or a crash. A *grant* permits a stack to
+//! use a folder or volume of this computer as its data.
 
 use std::io;
 
@@ -22,13 +27,17 @@ pub(crate) async fn adopt(
     spec: &AgentSpec,
     adoption: &Adoption,
 ) -> Result<(), String> {
-    let operation = commands.node().parts.stacks.begin(&spec.name, StackStep::Copying).await;
-    let operation = operation.map_err(|error| format!("It was not adopted: {error}."))?;
+    let stacks = &commands.node().parts.stacks;
+    let operation = stacks
+        .begin(&spec.name, StackStep::Copying)
+        .await
+        .map_err(|error| format!("It was not adopted: {error}."))?;
 
-    let steps = Box::pin(switch(commands, &operation, spec, adoption)).await;
-    operation.finish(steps).await
+    let result = Box::pin(switch(commands, &operation, spec, adoption)).await;
+    operation.finish(result).await
 }
 
+/// Copies the data of the project, stops its containers, and starts the agent in their place.
 async fn switch(
     commands: &dyn StepCommands,
     operation: &StackOperation,
@@ -47,49 +56,63 @@ async fn switch(
     // The copy may have taken hours, in which a cron job may have updated the stack.
     let engine = ComposeEngine::find().await?;
     let containers = engine.containers(project.compose_name.as_deref().unwrap_or("")).await?;
-    if containers.iter().map(|container| &container.id).ne(&adoption.containers) {
+    let is_as_planned = containers.iter().map(|container| &container.id).eq(&adoption.containers);
+    if !is_as_planned {
         return Err(io::Error::other("its containers have changed since the plan; try again"));
     }
     if operation.read(covey_node_logic::Node::agent).await?.is_some() {
         return Err(io::Error::other("an agent of this name was started meanwhile"));
     }
 
-    let containers = OldContainer::list(&containers, project);
-    operation.record(&JournalEntry::Switch(containers.clone())).await?;
-    engine.make_way(&containers).await?;
+    let old_containers = OldContainer::list(&containers, project);
+    operation.record(&JournalEntry::Switch(old_containers.clone())).await?;
+    engine.make_way(&old_containers).await?;
     commands.start_agent(spec.clone(), Some(node.id())).await.map_err(io::Error::other)
 }
 
 /// Checks that this node would run the stack, before any container stops.
 async fn check_placement(node: &NodeHandle, spec: &AgentSpec) -> io::Result<()> {
-    let (me, spec) = (node.id(), spec.clone());
+    let me = node.id();
+    let spec = spec.clone();
     let placement = node.read(move |node| node.preview_agent(spec, Some(me))).await;
     let candidates = placement.map_err(io::Error::other)?.candidates;
 
-    match candidates.iter().find(|it| it.node == me && !it.excluded.is_empty()) {
-        Some(own) => Err(io::Error::other(format!("{}: {}", own.name, own.excluded.join("; ")))),
-        None => Ok(()),
+    for candidate in &candidates {
+        if candidate.node == me && !candidate.excluded.is_empty() {
+            let reasons = candidate.excluded.join("; ");
+            return Err(io::Error::other(format!("{}: {reasons}", candidate.name)));
+        }
     }
+
+    Ok(())
 }
 
-/// Grants the data mounts of a stack whose home is this node, and copies new ones while the `old`
-/// version still runs.
+/// Grants the data mounts of a stack whose home is this node, and copies the new mounts while the
+/// `old` version still runs.
 pub(crate) async fn grant(
     node: &NodeHandle,
     spec: &AgentSpec,
     old: Option<&AgentSpec>,
 ) -> io::Result<()> {
-    let project = spec.compose_project().filter(|project| project.home == Some(node.id()));
-    let Some(project) = project else { return Ok(()) };
-    let (name, host) = (&spec.name, &node.parts.host);
+    let Some(project) = spec.compose_project() else { return Ok(()) };
+    if project.home != Some(node.id()) {
+        return Ok(());
+    }
 
-    // A volume in the node's folder stays there, also if `docker compose up` has made an empty one.
-    let own = old.and_then(AgentSpec::compose_project).map(|old| own_volumes(node, spec, old));
-    let own = own.unwrap_or_default();
-    let project = with_sources(project, |source| own.iter().all(|own| own != source));
+    // A volume in the node's folder stays there, even if `docker compose up` has since created an
+    // empty volume of that name in the engine.
+    let staying = match old.and_then(AgentSpec::compose_project) {
+        Some(old_project) => own_volumes(node, spec, old_project),
+        None => Vec::new(),
+    };
+    let project = with_sources(project, |source| staying.iter().all(|volume| volume != source));
 
+    let name = &spec.name;
+    let host = &node.parts.host;
     let operation = node.parts.stacks.begin(name, StackStep::Copying).await?;
     host.grant(name, &project).await?;
+
+    // The grants are revoked if any of these steps fails.
     let copy = async {
         if old.is_some() {
             host.check_in_place(name, &project).await?;
@@ -108,11 +131,17 @@ pub(crate) async fn grant(
 /// Returns the data volumes of `project` that the stack `spec` keeps in the node's own folder.
 pub(super) fn own_volumes(node: &NodeHandle, spec: &AgentSpec, project: &Project) -> Vec<String> {
     let grants = node.parts.host.grants(&spec.name);
-    let mut roots = project.data_roots();
-    roots.retain(|root| {
-        !root.source.starts_with('/') && grants.iter().all(|grant| grant.data_path != root.path)
-    });
-    roots.iter().map(|root| root.source.to_owned()).collect()
+
+    let mut volumes = Vec::new();
+    for root in project.data_roots() {
+        let is_volume = !root.source.starts_with('/');
+        let is_granted = grants.iter().any(|grant| grant.data_path == root.path);
+        if is_volume && !is_granted {
+            volumes.push(root.source.to_owned());
+        }
+    }
+
+    volumes
 }
 
 /// Returns a project with only the mounts whose sources `is_kept` selects.

@@ -1,4 +1,8 @@
 //! Plans of files on this computer, and their comparison with the engine.
+//!
+//! A compose file may describe a project that already runs in the container engine. The labels of
+//! its containers then tell how Compose read the file, and the plan becomes an *adoption*: Covey
+//! takes over the project with its data instead of starting an empty one.
 
 use std::{env, io, path::PathBuf};
 
@@ -12,7 +16,8 @@ use tokio::task::spawn_blocking;
 
 use crate::{NodeHandle, operations::apply::stack_text};
 
-/// Maximum number of files that one plan reads through the engine; large stacks include some dozens.
+/// Maximum number of files that one plan reads through the engine; large stacks include some
+/// dozens.
 const MAX_CLOSED_FILES: usize = 256;
 
 /// Returns the plan of a file. With `options.name`, reads it as Compose did for that project, whose
@@ -28,17 +33,22 @@ pub(crate) async fn plan_file(
         containers = engine.containers(project).await.map_err(|error| error.to_string())?;
     }
 
-    let origin = containers.last().and_then(|newest| ComposeOrigin::of(&newest.labels));
-    if let Some(origin) = origin.filter(|it| file.as_ref().is_none_or(|file| *file == it.file)) {
+    if let Some(newest) = containers.last()
+        && let Some(origin) = ComposeOrigin::of(&newest.labels)
+        && file.as_ref().is_none_or(|file| *file == origin.file)
+    {
         origin.configure(&mut options, &containers);
         file = Some(origin.file);
     }
-    let cause = if containers.is_empty() {
-        "no container belongs to a stack of this name, so its compose file is unknown"
-    } else {
-        "no container of this stack names its compose file"
+
+    let Some(file) = file else {
+        let cause = if containers.is_empty() {
+            "no container belongs to a stack of this name, so its compose file is unknown"
+        } else {
+            "no container of this stack names its compose file"
+        };
+        return Err(cause.to_owned().into());
     };
-    let file = file.ok_or_else(|| cause.to_owned())?;
     if let Some(home) = env::home_dir() {
         options.environment.entry("HOME".to_owned()).or_insert_with(|| home.display().to_string());
     }
@@ -48,6 +58,8 @@ pub(crate) async fn plan_file(
     if profiles.is_empty() {
         return Ok(plan);
     }
+
+    // Compose was started with these profiles, so the file is read again with them.
     options.profiles.extend(profiles);
     read(node, file, &mut options).await
 }
@@ -59,14 +71,18 @@ async fn read(
     options: &mut ImportOptions,
 ) -> Result<ImportPlan, ImportError> {
     loop {
-        let (file, copy) = (file.clone(), options.clone());
-        let result = spawn_blocking(move || covey_import::plan_file(&file, &copy)).await;
-        let result = result.map_err(|error| error.to_string())?;
+        let file = file.clone();
+        let attempt = options.clone();
+        let result = spawn_blocking(move || covey_import::plan_file(&file, &attempt))
+            .await
+            .map_err(|error| error.to_string())?;
 
+        // An attempt fails at the first closed file, which is then fetched for the next attempt.
         let Err(ImportError { unreadable: Some(path), .. }) = &result else { return result };
         if options.files.contains_key(path) || options.files.len() >= MAX_CLOSED_FILES {
             return result;
         }
+
         let Ok(text) = stack_text::read_file(node, path).await else { return result };
         options.files.insert(path.clone(), text);
     }
@@ -76,12 +92,16 @@ async fn read(
 fn running_profiles(notes: &ImportNotes, containers: &[ComposeContainer]) -> Vec<String> {
     let mut profiles = Vec::new();
     for note in &notes.0 {
-        if let Some(ImportNeed::Profile { name }) = &note.need
-            && containers.iter().any(|it| it.is_active() && note.services.contains(&it.service))
-        {
+        let Some(ImportNeed::Profile { name }) = &note.need else { continue };
+
+        let is_running = containers
+            .iter()
+            .any(|container| container.is_active() && note.services.contains(&container.service));
+        if is_running {
             profiles.push(name.clone());
         }
     }
+
     profiles
 }
 
@@ -97,15 +117,16 @@ pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, h
             continue;
         }
 
-        let result = compare(agent, &plan.notes).await;
-        let failure =
-            |error| Adoption { obstacles: vec![format!("{error}")], ..Adoption::default() };
-        agent.adoption = result.unwrap_or_else(|error| Some(failure(error)));
+        agent.adoption = match compare(agent, &plan.notes).await {
+            Ok(adoption) => adoption,
+            Err(error) => {
+                Some(Adoption { obstacles: vec![error.to_string()], ..Adoption::default() })
+            }
+        };
 
         let name = &agent.spec.name;
-        if let Some(adoption) = &mut agent.adoption
-            && (agent.is_stopped || agent.on.as_ref().is_some_and(|on| on != here))
-        {
+        let starts_here = !agent.is_stopped && agent.on.as_ref().is_none_or(|on| on == here);
+        if !starts_here && let Some(adoption) = &mut agent.adoption {
             adoption.obstacles.push(format!(
                 "{name} exists under Compose on {here}, and has to start here first: remove `on` \
                  and `stopped` from the file, and move or stop the stack after its adoption"
@@ -114,9 +135,12 @@ pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, h
     }
 }
 
+/// Compares a new stack with its project in the engine, and pins the images that run there. Returns
+/// `None` if there is nothing to adopt.
 async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<Option<Adoption>> {
     let Some(project) = agent.spec.compose_project() else { return Ok(None) };
     let Ok(engine) = ComposeEngine::find().await else { return Ok(None) };
+
     let containers = engine.containers(project.compose_name.as_deref().unwrap_or("")).await?;
     if containers.is_empty() && !has_volumes(&engine, project).await? {
         return Ok(None);
@@ -124,6 +148,7 @@ async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<O
 
     let mut adoption = agent.adopt(&containers, notes);
     let Runtime::Project(project) = &mut agent.spec.runtime else { return Ok(None) };
+
     for container in &containers {
         if let Some(service) = project.services.get_mut(&container.service) {
             engine.pin_image(service, container).await?;
@@ -131,19 +156,28 @@ async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<O
 
         let service = container.service.clone();
         match engine.written_paths(container).await.map(WrittenFiles::new) {
-            Ok(files) => adoption.written_files.extend(files.map(|files| (service, files))),
+            Ok(Some(files)) => {
+                adoption.written_files.insert(service, files);
+            }
+            Ok(None) => {}
             Err(error) => adoption.differences.push(format!(
                 "{service} may have files outside of its volumes, which stay behind ({error})"
             )),
         }
     }
+
     Ok(Some(adoption))
 }
 
 /// Returns `true` if the engine has a volume that Compose has created for a project.
 async fn has_volumes(engine: &ComposeEngine, project: &Project) -> io::Result<bool> {
     let volumes = engine.volumes().await?;
-    let own =
-        project.mounts.iter().filter(|(source, _)| !project.external_volumes.contains(*source));
-    Ok(own.filter_map(|(_, record)| record.volume.as_ref()).any(|name| volumes.contains(name)))
+
+    let has_any = project
+        .mounts
+        .iter()
+        .filter(|(source, _)| !project.external_volumes.contains(*source))
+        .filter_map(|(_, record)| record.volume.as_ref())
+        .any(|name| volumes.contains(name));
+    Ok(has_any)
 }

@@ -1,11 +1,15 @@
 //! Plan of a release: the files that would change, and the reasons against it.
+//!
+//! A *release* gives a stack back to Compose. A person first sees the [`ReleasePreview`], and the
+//! module `release` then carries out the plan. Only the home of a stack, the computer that has its
+//! folder, can release it.
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
 use covey_node_logic::{Node, node::SpecVersionState, problems::Operation};
 use covey_runner::{ComposeEngine, WriterScope};
-use covey_types::{Name, agent::AgentSpec};
+use covey_types::{Name, NodeId, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use tokio::fs::File;
 use ts_rs::TS;
@@ -46,27 +50,32 @@ impl ReleasePlan {
     /// Plans the release of a stack, and changes nothing.
     pub(crate) async fn new(node: &NodeHandle, name: &Name) -> Result<Self, StackTextError> {
         let stack = StoredStack::read(node, name, None).await?;
-        let project = stack.spec.compose_project();
-        let project = project.ok_or_else(|| StackTextError::NoText(name.clone()))?;
+        let project =
+            stack.spec.compose_project().ok_or_else(|| StackTextError::NoText(name.clone()))?;
         let command = up_command(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
 
-        let (me, agent) = (node.id(), name.clone());
-        let read = move |node: &Node| {
-            let host = node.agent(&agent).filter(|it| it.should_run).and_then(|it| it.node);
-            let is_away = node.has_data_elsewhere(&agent) || host.is_some_and(|host| host != me);
-            (is_away, obstacles(node, &agent))
+        let me = node.id();
+        let agent = name.clone();
+        let (is_away, obstacles) = node
+            .read(move |node| (is_away_from(me, node, &agent), obstacles(node, &agent)))
+            .await?;
+        let mut plan = Self {
+            preview: ReleasePreview { command, obstacles, ..ReleasePreview::default() },
+            spec: Arc::clone(&stack.spec),
+            folder: stack.sources.folder.clone(),
+            files: BTreeMap::new(),
+            is_away,
         };
-        let (is_away, obstacles) = node.read(read).await?;
-        let preview = ReleasePreview { command, obstacles, ..ReleasePreview::default() };
-        let (spec, folder) = (Arc::clone(&stack.spec), stack.sources.folder.clone());
-        let mut plan = Self { preview, spec, folder, files: [].into(), is_away };
 
-        if let Some(home) = project.home.or(stack.document.node).filter(|home| *home != me) {
+        if let Some(home) = project.home.or(stack.document.node)
+            && home != me
+        {
             let views = node.view_now().await?;
-            plan.preview.obstacles.push(match views.nodes.iter().find(|it| it.id == home) {
-                Some(home) => format!("its files are on {}: release it there", home.name),
+            let obstacle = match views.nodes.iter().find(|member| member.id == home) {
+                Some(member) => format!("its files are on {}: release it there", member.name),
                 None => format!("its computer is gone: first run `covey stack home {name}`"),
-            });
+            };
+            plan.preview.obstacles.push(obstacle);
             return Ok(plan);
         }
 
@@ -75,9 +84,11 @@ impl ReleasePlan {
         }
         plan.compare_files(node, &stack).await?;
         Box::pin(plan.check_engine(node)).await;
+
         Ok(plan)
     }
 
+    /// Finds the files that differ from the stored text, and notes the changes that the text lacks.
     async fn compare_files(
         &mut self,
         node: &NodeHandle,
@@ -95,19 +106,23 @@ impl ReleasePlan {
         for (path, file) in &mut on_disk.files {
             file.text = stack_text::read_file(node, path).await?;
         }
+
         let diffs = on_disk.diff(&stack.sources, &stack.spec);
         self.files = stack.sources.files_to_write();
-        self.files.retain(|path, _| diffs.iter().any(|it| it.name == stack.sources.label(path)));
+        self.files
+            .retain(|path, _| diffs.iter().any(|diff| diff.name == stack.sources.label(path)));
         self.preview.diffs = diffs;
         self.note_files_of_root(node, &stack.sources).await;
 
         match stack_text::outside_changes(node, &stack.spec).await {
             Ok(changes) => {
-                let notes = changes.iter().map(|it| format!("Not in the compose text: {it}"));
-                self.preview.notes.extend(notes);
+                for change in changes {
+                    self.note(&format!("Not in the compose text: {change}"));
+                }
             }
             Err(error) => self.preview.obstacles.push(error.to_string()),
         }
+
         Ok(())
     }
 
@@ -117,7 +132,8 @@ impl ReleasePlan {
         let mut paths = Vec::new();
         for path in sources.files_to_write().into_keys() {
             let probe = node.parts.host.probe_path(&path, 0).await;
-            if probe.is_ok_and(|it| it.owner == 0) && File::open(&path).await.is_err() {
+            let is_owned_by_root = probe.is_ok_and(|probe| probe.owner == 0);
+            if is_owned_by_root && File::open(&path).await.is_err() {
                 paths.push(quoted(&path.to_string_lossy()));
             }
         }
@@ -131,12 +147,18 @@ impl ReleasePlan {
         }
     }
 
+    /// Checks that no container or volume in the engine is in the way of the release.
     async fn check_engine(&mut self, node: &NodeHandle) {
         let ReleasePreview { notes, obstacles, .. } = &mut self.preview;
         let Some(project) = self.spec.compose_project() else { return };
-        let volumes = match async { ComposeEngine::find().await?.volumes().await }.await {
+
+        let listing = async { ComposeEngine::find().await?.volumes().await };
+        let volumes = match listing.await {
             Ok(volumes) => volumes,
-            Err(error) => return obstacles.push(error.to_string()),
+            Err(error) => {
+                obstacles.push(error.to_string());
+                return;
+            }
         };
         obstacles.extend(covey_runner::other_writer(&self.spec, WriterScope::Home).await);
 
@@ -158,10 +180,23 @@ impl ReleasePlan {
     }
 }
 
+/// Returns `true` if a computer other than `me` runs the stack, or has its newest data.
+fn is_away_from(me: NodeId, node: &Node, name: &Name) -> bool {
+    let runs_elsewhere = node
+        .agent(name)
+        .is_some_and(|agent| agent.should_run && agent.node.is_some_and(|host| host != me));
+    runs_elsewhere || node.has_data_elsewhere(name)
+}
+
 /// Returns the reasons why the data or the version of a stack is not settled.
 pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
-    let next = if node.has_data_elsewhere(name) { Operation::Move } else { Operation::Remove };
-    let at_stake = node.data_at_stake(&next(name.clone()));
+    let next_step = if node.has_data_elsewhere(name) {
+        Operation::Move(name.clone())
+    } else {
+        Operation::Remove(name.clone())
+    };
+
+    let at_stake = node.data_at_stake(&next_step);
     let mut obstacles: Vec<String> = at_stake.into_iter().map(|data| data.text).collect();
     if let Some(last) = obstacles.last_mut() {
         *last =
@@ -169,23 +204,26 @@ pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
     }
 
     let latest = node.spec_versions(name).into_iter().next();
-    if latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }))
-        && node.agent(name).is_some_and(|agent| agent.should_run)
-    {
+    let is_updating =
+        latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }));
+    if is_updating && node.agent(name).is_some_and(|agent| agent.should_run) {
         obstacles.push("an update is under way: wait for its end".to_owned());
     }
+
     obstacles
 }
 
 /// Returns the `docker compose up` of a project, without the options that are its defaults.
 fn up_command(sources: &StackSources, project: &str) -> String {
     let StackSources { file, folder, overrides, env_files, profiles, .. } = sources;
+
     let mut options = Vec::new();
     if !folder.ends_with(project) {
         options.push(("-p", project.to_owned()));
     }
     if !overrides.is_empty() || !DEFAULT_FILES.contains(&sources.label(file).as_str()) {
-        options.extend([file].into_iter().chain(overrides).map(|path| ("-f", sources.label(path))));
+        options.push(("-f", sources.label(file)));
+        options.extend(overrides.iter().map(|path| ("-f", sources.label(path))));
     }
     if file.parent() != Some(folder) {
         options.push(("--project-directory", ".".to_owned()));
@@ -193,11 +231,16 @@ fn up_command(sources: &StackSources, project: &str) -> String {
     options.extend(env_files.iter().map(|path| ("--env-file", sources.label(path))));
     options.extend(profiles.iter().map(|profile| ("--profile", profile.clone())));
 
-    let options: Vec<String> =
+    let arguments: Vec<String> =
         options.iter().map(|(option, value)| format!("{option} {} ", quoted(value))).collect();
-    format!("cd {} && docker compose {}up -d", quoted(&folder.to_string_lossy()), options.concat())
+    format!(
+        "cd {} && docker compose {}up -d",
+        quoted(&folder.to_string_lossy()),
+        arguments.concat()
+    )
 }
 
+/// Quotes a word for a POSIX shell, if it needs quotes.
 fn quoted(word: &str) -> String {
     let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
     if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }

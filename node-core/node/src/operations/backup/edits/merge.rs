@@ -1,4 +1,8 @@
 //! Three-way merge, file by file, of edited original folders with the current data of a stack.
+//!
+//! A person has edited files on the stack's home computer while the stack ran elsewhere. The merge
+//! never looks into a file. It yields *grafts*, the paths that are taken whole from the edited side
+//! into the current data, or a `Clash` if a person has to choose one side.
 
 use std::{
     collections::BTreeSet,
@@ -23,9 +27,11 @@ pub(super) struct MergePlan {
 /// Reason why the two sides cannot be combined.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Clash {
+    /// Both the person and the stack have changed this path.
     BothSides(PathBuf),
     /// Files in the folder of a database have changed.
     Database(PathBuf),
+    /// More than `MAX_PATHS` paths were edited.
     TooMany,
     /// Only access rights have changed, or only files that the crashed instance may have changed.
     NoFile,
@@ -52,12 +58,17 @@ pub(super) fn plan(
 ) -> Result<MergePlan, ContentError> {
     let mut paths: Vec<PathBuf> = Vec::new();
     for change in store.diff(edits.before.content, edited)? {
+        // The last writes of a crashed instance are not edits. A removal leaves no time behind, so
+        // after a crash it cannot be attributed to the person.
         let is_from_crash = edits.crash.is_some_and(|window| {
             matches!(change, FileChange::Removed(_))
                 || change.file().modified.is_some_and(|time| window.contains(time))
         });
+
+        // An added or removed folder comes before its files, and stands for all of them.
         let path = &change.file().path;
-        if !is_from_crash && paths.last().is_none_or(|folder| !path.starts_with(folder)) {
+        let is_in_listed_folder = paths.last().is_some_and(|folder| path.starts_with(folder));
+        if !is_from_crash && !is_in_listed_folder {
             paths.push(path.clone());
         }
     }
@@ -81,14 +92,9 @@ fn collect_grafts(
             return Ok(Err(Clash::Database(folder.to_owned())));
         }
 
+        // Files that are valid only together, such as a database and its journal, move as a group.
         let group = store.file_group(edited, path)?;
-        let overlaps = |own: &&Path| {
-            let bytes = own.as_os_str().as_encoded_bytes();
-            own.starts_with(path)
-                || path.starts_with(own)
-                || group.iter().any(|member| member == bytes)
-        };
-        if own_paths.iter().any(overlaps) {
+        if own_paths.iter().any(|own| overlaps(own, path, &group)) {
             return Ok(Err(Clash::BothSides(path.clone())));
         }
         grafts.extend(group);
@@ -99,6 +105,14 @@ fn collect_grafts(
         1..=MAX_PATHS => Ok(grafts),
         _ => Err(Clash::TooMany),
     })
+}
+
+/// Returns `true` if a change of the stack at `own` touches the `edited` path or its `group`.
+fn overlaps(own: &Path, edited: &Path, group: &[Vec<u8>]) -> bool {
+    let encoded = own.as_os_str().as_encoded_bytes();
+    own.starts_with(edited)
+        || edited.starts_with(own)
+        || group.iter().any(|member| member == encoded)
 }
 
 #[cfg(test)]
