@@ -1,4 +1,8 @@
 //! Life cycle of the app: starts the node, opens the window, and ends both together.
+//!
+//! The desktop app is a Tauri program with a node embedded in its process. The window shows the
+//! panel, which reaches the node through `ipc`. The app outlives its window and stays in the tray,
+//! so that agents keep running.
 
 use tauri::{App, AppHandle, Builder, Context, Manager as _, RunEvent, Wry, plugin::TauriPlugin};
 
@@ -47,6 +51,7 @@ pub(crate) fn run(arguments: &Arguments) -> tauri::Result<()> {
             start(app, &setup_arguments);
             Ok(())
         });
+
     builder.build(context)?.run(on_event);
     Ok(())
 }
@@ -57,8 +62,10 @@ fn context() -> Context<Wry> {
     tauri::generate_context!()
 }
 
+/// Handles an event of Tauri's event loop.
 fn on_event(app: &AppHandle, event: RunEvent) {
     let Some(core) = app.try_state::<Core>() else { return };
+
     // macOS delivers a link as an event; other systems start the program again with the link as an
     // argument.
     #[cfg(target_os = "macos")]
@@ -68,6 +75,7 @@ fn on_event(app: &AppHandle, event: RunEvent) {
         // A click in the Dock or the Finder starts no second instance.
         window::show(app);
     }
+
     if let RunEvent::ExitRequested { code: None, api, .. } = event {
         // Closing the last window does not stop the node.
         api.prevent_exit();
@@ -106,11 +114,8 @@ fn single_instance(identifier: String) -> TauriPlugin<Wry> {
 /// Starts the node and shows the panel, or a notice if the node does not start.
 fn start(app: &App, arguments: &Arguments) {
     let app = app.handle();
-    let end_callback = {
-        let app = app.clone();
-        move |end| on_end(&app, end)
-    };
-    let core = match Core::start(&arguments.profile, end_callback) {
+    let handle = app.clone();
+    let core = match Core::start(&arguments.profile, move |end| on_end(&handle, end)) {
         Ok(core) => core,
         Err(failure) => {
             tracing::warn!(error = %failure, "node did not start");
@@ -118,6 +123,7 @@ fn start(app: &App, arguments: &Arguments) {
             return;
         }
     };
+
     app.manage(arguments.clone());
     tray::create(app);
     match watch::follow(app, &core) {
@@ -127,6 +133,8 @@ fn start(app: &App, arguments: &Arguments) {
         Err(error) => tracing::error!(%error, "cannot subscribe to the node's status"),
     }
     app.manage(core);
+
+    // Without a tray icon, a hidden app would be out of reach, so the window opens anyway.
     if !arguments.hidden || !tray_support::is_shown(app) {
         show(app, arguments.link.as_deref());
     }
@@ -140,6 +148,7 @@ fn on_end(app: &AppHandle, end: End) {
         End::Duplicate(detail) => on_stopped(&handle, &duplicate_notice(detail)),
         End::Fault(detail) => on_stopped(&handle, &fault_notice(detail)),
     });
+
     if let Err(error) = result {
         tracing::debug!(%error, "app is ending");
     }

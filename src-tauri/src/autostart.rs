@@ -1,4 +1,7 @@
 //! Start of the app at login, hidden in the tray.
+//!
+//! The app keeps no setting for this. It reads and writes the system's own entry: a desktop file on
+//! Linux, a launch agent on macOS, and a registry value on Windows.
 
 use std::io;
 
@@ -43,6 +46,7 @@ mod system {
         if let Some(folder) = file.parent() {
             fs::create_dir_all(folder)?;
         }
+
         let text = if cfg!(target_os = "macos") {
             launch_agent_plist(&app.config().identifier, command)
         } else {
@@ -55,9 +59,11 @@ mod system {
         fs::remove_file(file(app)?)
     }
 
+    /// Returns the path of the file whose presence makes the system start the app.
     fn file(app: &AppHandle) -> io::Result<PathBuf> {
         let paths = app.path();
         let identifier = &app.config().identifier;
+
         let file = if cfg!(target_os = "macos") {
             paths
                 .home_dir()
@@ -70,29 +76,34 @@ mod system {
 
     /// Desktop entry (Desktop Application Autostart Specification).
     fn desktop_entry(command: &[String]) -> String {
-        let quote = |word: &String| {
-            let escaped: String = word
-                .chars()
-                .flat_map(|c| match c {
-                    '"' | '\\' | '`' | '$' => vec!['\\', c],
-                    '%' => vec!['%', '%'],
-                    _ => vec![c],
-                })
-                .collect();
-            // The string syntax of desktop entries needs each backslash escaped a second time.
-            format!("\"{}\"", escaped.replace('\\', r"\\"))
-        };
-        let words: Vec<String> = command.iter().map(quote).collect();
+        let words: Vec<String> = command.iter().map(|word| quote_for_exec(word)).collect();
         format!("[Desktop Entry]\nType=Application\nName=Covey\nExec={}\n", words.join(" "))
+    }
+
+    /// Quotes one word for the `Exec` line of a desktop entry.
+    fn quote_for_exec(word: &str) -> String {
+        let mut escaped = String::new();
+        for c in word.chars() {
+            match c {
+                '"' | '\\' | '`' | '$' => escaped.push('\\'),
+                '%' => escaped.push('%'),
+                _ => {}
+            }
+            escaped.push(c);
+        }
+
+        // The string syntax of desktop entries needs each backslash escaped a second time.
+        format!("\"{}\"", escaped.replace('\\', r"\\"))
     }
 
     /// Property list of a launch agent.
     fn launch_agent_plist(label: &str, command: &[String]) -> String {
-        let to_xml_string = |word: &String| {
-            let word = word.replace('&', "&amp;").replace('<', "&lt;");
-            format!("<string>{word}</string>")
-        };
-        let words: String = command.iter().map(to_xml_string).collect();
+        let mut words = String::new();
+        for word in command {
+            let escaped = word.replace('&', "&amp;").replace('<', "&lt;");
+            words.push_str(&format!("<string>{escaped}</string>"));
+        }
+
         format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<plist version=\"1.0\"><dict>\
              <key>Label</key><string>{label}</string>\

@@ -1,5 +1,8 @@
 //! Runs the node on a dedicated thread, so that a hang or crash of the window, the page or the
 //! session bus cannot stop it.
+//!
+//! `Core` is the app's handle to that node. The window calls the node in-process, while the
+//! command line and browsers reach it through an HTTP endpoint on loopback.
 
 use std::{
     io,
@@ -21,9 +24,11 @@ use tokio::runtime::Handle;
 #[derive(Debug)]
 pub(crate) struct Core {
     title: String,
+    /// Data folder of the node.
     folder: PathBuf,
     endpoints: NodeEndpoints,
     runtime: Handle,
+    /// Thread of the node; `None` once it has been joined.
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -42,7 +47,9 @@ pub(crate) enum End {
 #[derive(Clone, Debug)]
 struct NodeEndpoints {
     node: NodeHandle,
+    /// In-process endpoint of the control interface.
     local: Local,
+    /// Address of the panel for a browser.
     panel: String,
     port: u16,
 }
@@ -65,33 +72,23 @@ impl Core {
         let folder = options.data_dir.clone();
         let runtime = threads::runtime().map_err(StartFailure::Thread)?;
         let handle = runtime.handle().clone();
+
         let (ready_sender, ready_receiver) = mpsc::sync_channel(1);
-        let run = move || {
-            let end = runtime.block_on(async {
-                let (endpoints, resources) = match Box::pin(open(options)).await {
-                    Ok(parts) => parts,
-                    Err(failure) => {
-                        // The send cannot fail, because the caller still waits on `ready_receiver`.
-                        drop(ready_sender.send(Err(failure)));
-                        return None;
-                    }
-                };
-                let node = endpoints.node.clone();
-                drop(ready_sender.send(Ok(endpoints)));
-                Some(Box::pin(serve(node, resources)).await)
-            });
-            if let Some(end) = end {
-                on_end(end);
-            }
-        };
         let thread = thread::Builder::new()
             .name("covey-core".to_owned())
-            .spawn(run)
+            .spawn(move || {
+                if let Some(end) = runtime.block_on(run(options, &ready_sender)) {
+                    on_end(end);
+                }
+            })
             .map_err(StartFailure::Thread)?;
-        let thread_ended_error = |_: mpsc::RecvError| {
-            StartFailure::Thread(io::Error::other("the thread ended before the node started"))
+
+        let Ok(start_result) = ready_receiver.recv() else {
+            let error = io::Error::other("the thread ended before the node started");
+            return Err(StartFailure::Thread(error));
         };
-        let endpoints = ready_receiver.recv().map_err(thread_ended_error)??;
+        let endpoints = start_result?;
+
         let title = match profile {
             StartOptions::DEFAULT_PROFILE => "Covey".to_owned(),
             profile_name => format!("Covey: {profile_name}"),
@@ -106,6 +103,7 @@ impl Core {
         driver::discard_identity(&self.folder)
     }
 
+    /// Returns the in-process endpoint of the control interface.
     pub(crate) fn local(&self) -> &Local {
         &self.endpoints.local
     }
@@ -135,6 +133,7 @@ impl Core {
 
     /// Blocks until the node has stopped and all is closed.
     pub(crate) fn wait(&self) {
+        // The lock is held during the join, so that a second caller waits as well.
         let mut thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(thread) = thread.take()
             && thread.join().is_err()
@@ -144,16 +143,38 @@ impl Core {
     }
 }
 
+/// Starts the node, reports the result through `ready`, and runs until the node stops. Returns
+/// `None` if the node did not start.
+async fn run(
+    options: StartOptions,
+    ready: &mpsc::SyncSender<Result<NodeEndpoints, StartFailure>>,
+) -> Option<End> {
+    // Neither send can fail, because `Core::start` is waiting for the result.
+    let (endpoints, resources) = match Box::pin(open(options)).await {
+        Ok(parts) => parts,
+        Err(failure) => {
+            let _ = ready.send(Err(failure));
+            return None;
+        }
+    };
+    let node = endpoints.node.clone();
+    let _ = ready.send(Ok(endpoints));
+
+    Some(Box::pin(serve(node, resources)).await)
+}
+
 /// Starts the node and opens both endpoints: in-process, and on loopback for the command line and
 /// browsers.
 async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), StartFailure> {
     let folder = options.data_dir.clone();
     let address = options.control;
     let node = covey_node::start(options).await?;
-    // Each package has the command line beside the app.
+
+    // The demo needs the `covey` program, which every package installs beside the app.
     let file_name = format!("covey{}", std::env::consts::EXE_SUFFIX);
     let command_line = std::env::current_exe().ok().map(|app| app.with_file_name(file_name));
     let control = Control::new(node.clone()).with_demo(command_line);
+
     let (endpoint, endpoint_file) =
         match HttpEndpoint::open_in(control.clone(), address, &folder).await {
             Ok(endpoint_and_file) => endpoint_and_file,
@@ -162,6 +183,7 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
                 return Err(failure.into());
             }
         };
+
     let local = Local::new(control.clone(), Handle::current());
     let panel = endpoint_file.endpoint().printable_panel();
     let port = endpoint.address().port();
@@ -178,8 +200,10 @@ async fn serve(node: NodeHandle, resources: OpenResources) -> End {
         () = resources.control.stop_requested() => node.stop("user").await,
         () = termination_signal() => node.stop("system").await,
     };
+
     resources.http_endpoint.close().await;
     drop(resources.endpoint_file);
+
     match &*cause {
         StopCause::Asked { .. } => End::Requested,
         StopCause::DuplicateIdentity { .. } => End::Duplicate(cause.to_string()),
@@ -206,6 +230,7 @@ async fn termination_signal() {
                 }
             }
         }
+
         std::future::poll_fn(|context| {
             let is_signalled =
                 listeners.iter_mut().any(|signal| signal.poll_recv(context).is_ready());
@@ -213,6 +238,7 @@ async fn termination_signal() {
         })
         .await;
     }
+
     #[cfg(not(unix))]
     if let Err(error) = tokio::signal::ctrl_c().await {
         tracing::warn!(%error, "Ctrl-C will end the node without a graceful leave");

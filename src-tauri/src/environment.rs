@@ -20,8 +20,13 @@ mod linux {
     /// Returns `true` if the locale is like `C.UTF-8`. `WebKit` derives the language `C` from such
     /// a locale, and the formatters for dates and numbers reject that language.
     pub(crate) fn has_c_locale() -> bool {
-        let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find(|name| is_set(name));
-        locale.and_then(|name| env::var(name).ok()).is_some_and(|locale| locale.starts_with("C."))
+        // The first of these variables that is set determines the locale.
+        let Some(variable) = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().find(|name| is_set(name))
+        else {
+            return false;
+        };
+
+        env::var(variable).is_ok_and(|locale| locale.starts_with("C."))
     }
 
     /// Executes the program again with the plain renderer if the machine has no GPU render node in
@@ -33,20 +38,19 @@ mod linux {
         if env::var_os(PLAIN_RENDERER_VARIABLE).is_some() || has_render_node() {
             return;
         }
+
         let Ok(program) = env::current_exe() else { return };
         let mut command = Command::new(program);
         command.args(env::args_os().skip(1)).env(PLAIN_RENDERER_VARIABLE, "1");
+
         // `exec` returns only on failure; the window still opens, and draws slower.
         let error = command.exec();
         tracing::warn!(%error, "renderer could not be chosen");
     }
 
     fn has_render_node() -> bool {
-        fs::read_dir("/dev/dri").is_ok_and(|entries| {
-            entries
-                .flatten()
-                .any(|entry| entry.file_name().to_string_lossy().starts_with("renderD"))
-        })
+        let Ok(entries) = fs::read_dir("/dev/dri") else { return false };
+        entries.flatten().any(|entry| entry.file_name().to_string_lossy().starts_with("renderD"))
     }
 
     fn is_set(name: &str) -> bool {

@@ -32,6 +32,7 @@ impl StartFailure {
                 "The text below names the cause. Nothing in the data folder was deleted.",
             ),
         };
+
         Notice {
             label: "failure",
             title: title.to_owned(),
@@ -50,6 +51,7 @@ pub(crate) fn chain(error: &dyn Error) -> String {
         lines.push(error.to_string());
         cause = error.source();
     }
+
     lines.join(":\n")
 }
 

@@ -1,8 +1,11 @@
 //! File dialogs of the system, and files that are dropped on a window.
+//!
+//! A web page never learns the paths of files. The app therefore shows the dialogs and receives the
+//! drops, and passes the paths to the panel.
 
 use std::path::PathBuf;
 
-use rfd::{AsyncFileDialog, FileHandle};
+use rfd::AsyncFileDialog;
 use serde::Deserialize;
 use serde_json::Value;
 use tauri::WebviewWindow;
@@ -36,7 +39,9 @@ pub(crate) async fn choose(window: &WebviewWindow, request: PathRequest) -> Vec<
         (PathKind::Folder, true) => dialog.pick_folders().await,
         (PathKind::Folder, false) => dialog.pick_folder().await.map(|folder| vec![folder]),
     };
-    chosen.iter().flatten().map(FileHandle::path).map(|path| path.display().to_string()).collect()
+
+    let Some(files) = chosen else { return Vec::new() };
+    files.iter().map(|file| file.path().display().to_string()).collect()
 }
 
 /// Shows the dialog that saves a file, and writes the file. Returns its path; `None` if the dialog
@@ -44,7 +49,7 @@ pub(crate) async fn choose(window: &WebviewWindow, request: PathRequest) -> Vec<
 ///
 /// # Errors
 ///
-/// A sentence for people if the file cannot be written.
+/// A message for the user if the file cannot be written.
 pub(crate) async fn save(
     window: &WebviewWindow,
     name: String,
@@ -52,6 +57,7 @@ pub(crate) async fn save(
 ) -> Result<Option<String>, String> {
     let dialog = AsyncFileDialog::new().set_parent(window).set_file_name(name);
     let Some(file) = dialog.save_file().await else { return Ok(None) };
+
     let path = file.path().display().to_string();
     match file.write(content).await {
         Ok(()) => Ok(Some(path)),

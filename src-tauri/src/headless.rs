@@ -10,17 +10,23 @@ use crate::{
 /// Runs the node until a signal, a command or a fault stops it.
 pub(crate) fn run(profile: &str) -> ExitCode {
     covey_node::base::logging::to_stderr();
+
     let (end_sender, end_receiver) = mpsc::sync_channel(1);
-    // The send cannot fail, because the receiver outlives the thread of the node.
-    let core = match Core::start(profile, move |end| drop(end_sender.send(end))) {
+    let started = Core::start(profile, move |end| {
+        // The send cannot fail, because the receiver outlives the thread of the node.
+        let _ = end_sender.send(end);
+    });
+    let core = match started {
         Ok(core) => core,
         Err(error) => {
             print_error(&failure::chain(&error));
             return ExitCode::FAILURE;
         }
     };
+
     print_line(&format!("panel: {}", core.panel()));
     core.wait();
+
     let Some(fault) = fault_of(end_receiver.try_recv().ok()) else { return ExitCode::SUCCESS };
     print_error(&format!("the node stopped: {fault}"));
     ExitCode::FAILURE

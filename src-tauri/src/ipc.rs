@@ -1,4 +1,7 @@
 //! Tauri commands of the panel: the control interface, the switches of the app, and file dialogs.
+//!
+//! The page in the window invokes these functions from `ui/src/lib/ipc/tauri.ts`. They take the
+//! place of the HTTP and WebSocket requests that the panel makes in a browser.
 
 #![expect(
     clippy::needless_pass_by_value,
@@ -14,7 +17,7 @@ use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 use crate::{
     embedded_node::Core,
     files::{self, PathRequest},
-    subscriptions::Subscriptions,
+    subscriptions::{PageSubscription, Subscriptions},
     switches::{self, Switch},
     tray,
     window::demo,
@@ -31,9 +34,13 @@ pub(crate) async fn call(
     let starts_demo = command == StartDemo::COMMAND;
     let reply = core.local().call(command, args).await?;
 
-    if starts_demo && let Some(url) = reply.get("url").and_then(|url| url.as_str()?.parse().ok()) {
+    if starts_demo
+        && let Some(address) = reply.get("url").and_then(Value::as_str)
+        && let Ok(url) = address.parse()
+    {
         demo::show(&app, url);
     }
+
     Ok(reply)
 }
 
@@ -48,17 +55,19 @@ pub(crate) fn subscribe(
     channel: Channel<Frame>,
 ) -> Result<u64, Box<ApiError>> {
     let id = subscriptions.last_id.fetch_add(1, Ordering::Relaxed) + 1;
-    let sink = move |frame| channel.send(frame).is_ok();
-    let subscription = core.local().subscribe(id, topic, params, sink)?;
-    subscriptions.lock().insert(id, (window.label().to_owned(), subscription));
+    let watching =
+        core.local().subscribe(id, topic, params, move |frame| channel.send(frame).is_ok())?;
+
+    let subscription = PageSubscription { window: window.label().to_owned(), watching };
+    subscriptions.lock().insert(id, subscription);
     Ok(id)
 }
 
 /// Reports the ids of the visible rows of a subscription; `None` stands for all rows.
 #[tauri::command]
 pub(crate) fn see(subscriptions: State<'_, Subscriptions>, id: u64, rows: Option<Vec<String>>) {
-    if let Some((_, subscription)) = subscriptions.lock().get(&id) {
-        subscription.viewport().set_visible(rows);
+    if let Some(subscription) = subscriptions.lock().get(&id) {
+        subscription.watching.viewport().set_visible(rows);
     }
 }
 

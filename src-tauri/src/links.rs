@@ -17,9 +17,11 @@ pub(crate) fn find(arguments: &[String]) -> Option<&str> {
 ///
 /// The text is not a link.
 pub(crate) fn parse(text: &str) -> Result<String, String> {
-    text.starts_with(LINK_PREFIX)
-        .then(|| text.to_owned())
-        .ok_or_else(|| format!("expected {LINK_PREFIX}…"))
+    if !text.starts_with(LINK_PREFIX) {
+        return Err(format!("expected {LINK_PREFIX}…"));
+    }
+
+    Ok(text.to_owned())
 }
 
 /// Returns the location (URL fragment) of the panel that a link points to; an unknown link points
@@ -28,20 +30,23 @@ pub(crate) fn location(link: &str) -> String {
     match link.strip_prefix(LINK_PREFIX).and_then(|rest| rest.split_once('/')) {
         Some(("join", _)) => format!("#/computers?do=join&link={}", percent_encode(link)),
         Some(("agent", name)) => format!("#/agents/{}", percent_encode(name)),
-        Some(_) | None => "#/".to_owned(),
+        _ => "#/".to_owned(),
     }
 }
 
 /// Percent-encodes `text`. Slashes are kept, because the panel splits a name at slashes and decodes
 /// each segment.
 fn percent_encode(text: &str) -> String {
-    let encode_byte = |byte: u8| match byte {
-        b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'/' => {
-            char::from(byte).to_string()
+    let mut encoded = String::new();
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b'/') {
+            encoded.push(char::from(byte));
+        } else {
+            encoded.push_str(&format!("%{byte:02X}"));
         }
-        other => format!("%{other:02X}"),
-    };
-    text.bytes().map(encode_byte).collect()
+    }
+
+    encoded
 }
 
 #[cfg(test)]

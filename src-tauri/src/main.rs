@@ -1,4 +1,7 @@
 //! Covey in a window: the node on a dedicated thread, and the panel.
+//!
+//! Start reading at `app`, which ties together the node (`embedded_node`), the `window` and the
+//! `tray`. With `--headless`, the program runs the node alone.
 
 #![cfg_attr(not(debug_assertions), windows_subsystem = "windows")]
 
@@ -30,10 +33,12 @@ fn main() -> ExitCode {
     if let Some(code) = covey_runner::guard_main() {
         return code;
     }
+
     let arguments = Arguments::read();
     if arguments.headless {
         return headless::run(&arguments.profile);
     }
+
     // Without a display, GTK ends the process instead of returning an error.
     if !desktop::has_display() {
         print_error(
@@ -42,8 +47,10 @@ fn main() -> ExitCode {
         );
         return ExitCode::FAILURE;
     }
+
     environment::choose_renderer();
     covey_node::base::logging::to_stderr();
+
     match app::run(&arguments) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {

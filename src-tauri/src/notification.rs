@@ -1,4 +1,8 @@
 //! Desktop notifications.
+//!
+//! `tray::watch` decides what to announce, and this module shows it. On Linux it talks to the
+//! notification server over D-Bus, and opens the panel when a notification is clicked. Other
+//! systems use `notify_rust`.
 
 use tauri::{AppHandle, async_runtime};
 
@@ -28,7 +32,7 @@ pub(crate) fn send(app: &AppHandle, content: DesktopNotification) {
 #[cfg(target_os = "linux")]
 use linux::show;
 
-/// Desktop Notifications Specification.
+/// Client for the Desktop Notifications Specification of freedesktop.org.
 #[cfg(target_os = "linux")]
 mod linux {
     use std::{
@@ -60,6 +64,8 @@ mod linux {
         static BUS: OnceLock<zbus::Result<Connection>> = OnceLock::new();
 
         let bus = BUS.get_or_init(|| connect(app)).as_ref().map_err(Clone::clone)?;
+
+        // An id of 0 replaces no notification, and a timeout of -1 leaves the choice to the server.
         let replaces_id = 0_u32;
         let icon = "covey-desktop";
         let timeout_ms = -1_i32;
@@ -81,12 +87,15 @@ mod linux {
                 timeout_ms,
             ),
         )?;
+
+        // Remember where a click on this notification leads.
         let id: u32 = reply.body().deserialize()?;
         let mut locations = LOCATIONS.lock().unwrap_or_else(PoisonError::into_inner);
         locations.insert(id, content.location.clone());
         if locations.len() > MAX_LOCATIONS {
             locations.pop_first();
         }
+
         Ok(())
     }
 
@@ -100,23 +109,28 @@ mod linux {
                 tracing::debug!(%error, "cannot listen for clicks on notifications");
             }
         });
+
         Ok(bus)
     }
 
+    /// Opens the panel at the location of each clicked notification, until the app ends.
     fn handle_clicks(app: &AppHandle, bus: &Connection) -> zbus::Result<()> {
         let server = Proxy::new(bus, SERVER, OBJECT, SERVER)?;
         for click in server.receive_signal("ActionInvoked")? {
             let Ok((id, _action)) = click.body().deserialize::<(u32, String)>() else {
                 continue;
             };
+
             // The server reports clicks on the notifications of all programs; skip unknown ids.
             let location = LOCATIONS.lock().unwrap_or_else(PoisonError::into_inner).remove(&id);
             let Some(location) = location else { continue };
+
             let handle = app.clone();
             if app.run_on_main_thread(move || window::show_at(&handle, &location)).is_err() {
                 break;
             }
         }
+
         Ok(())
     }
 }
@@ -127,13 +141,16 @@ fn show(app: &AppHandle, content: &DesktopNotification) -> notify_rust::error::R
     let identifier = &app.config().identifier;
     let mut notification = notify_rust::Notification::new();
     notification.summary(&content.title).body(&content.text);
+
     // Windows shows nothing for an app that is not installed.
     #[cfg(windows)]
     if !cfg!(debug_assertions) {
         notification.app_id(identifier);
     }
+
     // Only the first call has an effect; the others fail.
     #[cfg(target_os = "macos")]
-    drop(notify_rust::set_application(identifier));
+    let _ = notify_rust::set_application(identifier);
+
     notification.show().map(drop)
 }

@@ -1,4 +1,7 @@
 //! Preferences of a person for the app on this device, in one file.
+//!
+//! The file is `preferences.json` in the app's configuration folder. Unlike the settings of the
+//! cluster, it is not shared with other computers.
 
 use std::{
     collections::BTreeSet,
@@ -60,22 +63,28 @@ impl Default for WindowSize {
 
 /// Reads the preferences; returns the defaults if the file is missing or unreadable.
 pub(crate) fn read(app: &AppHandle) -> Preferences {
-    file(app).map(|file| read_file(&file)).unwrap_or_default()
+    match file(app) {
+        Some(file) => read_file(&file),
+        None => Preferences::default(),
+    }
 }
 
 /// Changes the preferences. Call it only on the main thread, because concurrent changes would
 /// overwrite each other.
 pub(crate) fn change(app: &AppHandle, apply: impl FnOnce(&mut Preferences)) {
     let Some(file) = file(app) else { return };
+
     let mut preferences = read_file(&file);
     apply(&mut preferences);
+
     if let Err(error) = write_file(&file, &preferences) {
         tracing::warn!(%error, "preferences could not be written");
     }
 }
 
 fn file(app: &AppHandle) -> Option<PathBuf> {
-    Some(app.path().app_config_dir().ok()?.join("preferences.json"))
+    let folder = app.path().app_config_dir().ok()?;
+    Some(folder.join("preferences.json"))
 }
 
 fn read_file(file: &Path) -> Preferences {
@@ -87,6 +96,7 @@ fn write_file(file: &Path, preferences: &Preferences) -> io::Result<()> {
     if let Some(folder) = file.parent() {
         fs::create_dir_all(folder)?;
     }
+
     fs::write(file, serde_json::to_string_pretty(preferences)?)
 }
 

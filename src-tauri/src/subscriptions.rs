@@ -7,23 +7,31 @@ use std::{
 
 use covey_node::control::Watching;
 
-/// Subscriptions of the panel, with the labels of their windows; they end with the page that made
-/// them.
+/// Subscriptions of the panel. Each ends with the page that made it.
 #[derive(Debug, Default)]
 pub(crate) struct Subscriptions {
     /// Id of the latest subscription.
     pub(crate) last_id: AtomicU64,
-    /// Open subscriptions by id, each with the label of its window.
-    open: Mutex<BTreeMap<u64, (String, Watching)>>,
+    /// Open subscriptions by id.
+    open: Mutex<BTreeMap<u64, PageSubscription>>,
+}
+
+/// Subscription of one page to one topic; it ends when dropped.
+#[derive(Debug)]
+pub(crate) struct PageSubscription {
+    /// Label of the window that shows the page.
+    pub(crate) window: String,
+    pub(crate) watching: Watching,
 }
 
 impl Subscriptions {
     /// Ends the subscriptions of a window whose page is gone.
     pub(crate) fn end(&self, window: &str) {
-        self.lock().retain(|_, (owner, _)| owner != window);
+        self.lock().retain(|_, subscription| subscription.window != window);
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, (String, Watching)>> {
+    /// Locks the table of open subscriptions.
+    pub(crate) fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, PageSubscription>> {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

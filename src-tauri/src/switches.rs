@@ -2,8 +2,6 @@
 //!
 //! Both the tray menu and the settings of the panel offer them, because many desktops have no tray.
 
-use std::iter;
-
 use serde::Serialize;
 use tauri::AppHandle;
 
@@ -25,11 +23,13 @@ pub(crate) struct Switch {
 /// Returns all switches: the start at login, then the notifications.
 pub(crate) fn all(app: &AppHandle) -> Vec<Switch> {
     let muted = preferences::read(app).muted;
-    let notifications = Subject::ALL
-        .into_iter()
-        .map(|(subject, caption)| Switch { caption, on: !muted.contains(&subject) });
-    let autostart = Switch { caption: AUTOSTART, on: autostart::is_on(app) };
-    iter::once(autostart).chain(notifications).collect()
+
+    let mut switches = vec![Switch { caption: AUTOSTART, on: autostart::is_on(app) }];
+    for (subject, caption) in Subject::ALL {
+        switches.push(Switch { caption, on: !muted.contains(&subject) });
+    }
+
+    switches
 }
 
 /// Sets a switch; an unknown caption changes nothing. Main thread only.
@@ -37,18 +37,21 @@ pub(crate) fn all(app: &AppHandle) -> Vec<Switch> {
 /// A failure is only logged. The caller must refresh the tray menu afterwards, so that it shows the
 /// actual state.
 pub(crate) fn set(app: &AppHandle, caption: &str, on: bool) {
-    let subject = Subject::ALL.into_iter().find(|(_, subject_caption)| *subject_caption == caption);
-    if let Some((subject, _)) = subject {
-        preferences::change(app, |preferences| {
-            if on {
-                preferences.muted.remove(&subject);
-            } else {
-                preferences.muted.insert(subject);
-            }
-        });
-    } else if caption == AUTOSTART
-        && let Err(error) = autostart::set(app, on)
-    {
-        tracing::warn!(%error, "start at login could not be changed");
+    if caption == AUTOSTART {
+        if let Err(error) = autostart::set(app, on) {
+            tracing::warn!(%error, "start at login could not be changed");
+        }
+        return;
     }
+
+    let Some((subject, _)) = Subject::ALL.into_iter().find(|(_, known)| *known == caption) else {
+        return;
+    };
+    preferences::change(app, |preferences| {
+        if on {
+            preferences.muted.remove(&subject);
+        } else {
+            preferences.muted.insert(subject);
+        }
+    });
 }

@@ -59,6 +59,23 @@ enum TrayState {
     Offline,
 }
 
+impl Tray {
+    /// Makes the icon and the menu items show `status`.
+    fn show_status(&self, status: Option<&Status>) -> tauri::Result<()> {
+        let tooltip = match status {
+            Some(status) => status.tooltip(),
+            None => "Covey has stopped".to_owned(),
+        };
+        self.icon.set_icon(Some(icon(state(status))))?;
+        self.icon.set_tooltip(Some(tooltip))?;
+
+        self.headline.set_text(headline(status))?;
+        self.problems.set_text(problems_text(status))?;
+        self.freeze.set_enabled(status.is_some())?;
+        self.freeze.set_checked(status.is_some_and(Status::is_frozen))
+    }
+}
+
 /// Creates the icon, if the desktop supports one.
 pub(crate) fn create(app: &AppHandle) {
     // The first icon loads the tray library, and panics if the library is missing.
@@ -76,16 +93,8 @@ pub(crate) fn create(app: &AppHandle) {
 /// Updates icon and menu; `None` means that the node does not run. Main thread only.
 pub(crate) fn update(app: &AppHandle, status: Option<&Status>) {
     let Some(tray) = app.try_state::<Tray>() else { return };
-    let tooltip = status.map_or_else(|| "Covey has stopped".to_owned(), Status::tooltip);
-    let result = tray
-        .icon
-        .set_icon(Some(icon(state(status))))
-        .and_then(|()| tray.icon.set_tooltip(Some(tooltip)))
-        .and_then(|()| tray.headline.set_text(headline(status)))
-        .and_then(|()| tray.problems.set_text(problems_text(status)))
-        .and_then(|()| tray.freeze.set_enabled(status.is_some()))
-        .and_then(|()| tray.freeze.set_checked(status.is_some_and(Status::is_frozen)));
-    if let Err(error) = result {
+
+    if let Err(error) = tray.show_status(status) {
         tracing::warn!(%error, "tray could not be changed");
     }
 }
@@ -93,6 +102,7 @@ pub(crate) fn update(app: &AppHandle, status: Option<&Status>) {
 /// Updates the switches of the app. Main thread only.
 pub(crate) fn show_switches(app: &AppHandle) {
     let Some(tray) = app.try_state::<Tray>() else { return };
+
     for (item, switch) in tray.switches.iter().zip(switches::all(app)) {
         if let Err(error) = item.set_checked(switch.on) {
             tracing::warn!(%error, "tray could not be changed");
@@ -100,30 +110,35 @@ pub(crate) fn show_switches(app: &AppHandle) {
     }
 }
 
+/// Creates the menu and the icon, which show a stopped node until the first status arrives.
 fn build(app: &AppHandle) -> tauri::Result<Tray> {
-    let item = |id, text: &str| MenuItem::with_id(app, id, text, true, None::<&str>);
-    let switch = |id, text, on| CheckMenuItem::with_id(app, id, text, true, on, None::<&str>);
+    // These items are kept, because they change later.
     let headline = MenuItem::with_id(app, "headline", headline(None), false, None::<&str>)?;
-    let problems = item("problems", &problems_text(None))?;
-    let freeze = switch(FREEZE, "Freeze placement", false)?;
-    let switches = switches::all(app)
-        .into_iter()
-        .map(|entry| switch(entry.caption, entry.caption, entry.on))
-        .collect::<tauri::Result<Vec<_>>>()?;
+    let problems = menu_item(app, "problems", &problems_text(None))?;
+    let freeze = check_item(app, FREEZE, "Freeze placement", false)?;
+    let mut switches = Vec::new();
+    for switch in switches::all(app) {
+        switches.push(check_item(app, switch.caption, switch.caption, switch.on)?);
+    }
+
     let notifications = Submenu::new(app, "Notifications", true)?;
-    let menu = Menu::with_items(app, &[&item("open", "Open Covey")?, &headline, &problems])?;
+    let open = menu_item(app, "open", "Open Covey")?;
+    let menu = Menu::with_items(app, &[&open, &headline, &problems])?;
     menu.append(&PredefinedMenuItem::separator(app)?)?;
     for (location, caption) in SHORTCUTS {
-        menu.append(&item(location, caption)?)?;
+        menu.append(&menu_item(app, location, caption)?)?;
     }
     menu.append_items(&[&freeze, &PredefinedMenuItem::separator(app)?, &notifications])?;
+
+    // The first switch is the start at login; the others go into the submenu.
     if let Some((autostart, subjects)) = switches.split_first() {
         for subject in subjects {
             notifications.append(subject)?;
         }
         menu.append(autostart)?;
     }
-    menu.append(&item("quit", "Quit")?)?;
+    menu.append(&menu_item(app, "quit", "Quit")?)?;
+
     let icon = TrayIconBuilder::with_id("covey")
         .icon(icon(TrayState::Offline))
         .tooltip("Covey")
@@ -141,38 +156,56 @@ fn build(app: &AppHandle) -> tauri::Result<Tray> {
             }
         })
         .build(app)?;
+
     Ok(Tray { icon, headline, problems, freeze, switches, commands: TaskSet::default() })
+}
+
+/// Creates an enabled menu item without a keyboard shortcut.
+fn menu_item(app: &AppHandle, id: &str, text: &str) -> tauri::Result<MenuItem<tauri::Wry>> {
+    MenuItem::with_id(app, id, text, true, None::<&str>)
+}
+
+/// Like `menu_item`, with a check mark that is set if `on`.
+fn check_item(
+    app: &AppHandle,
+    id: &str,
+    text: &str,
+    on: bool,
+) -> tauri::Result<CheckMenuItem<tauri::Wry>> {
+    CheckMenuItem::with_id(app, id, text, true, on, None::<&str>)
 }
 
 /// Executes the item with this id.
 fn on_menu_item(app: &AppHandle, id: &str) {
-    let switch = switches::all(app).into_iter().find(|switch| switch.caption == id);
-    match (id, switch) {
-        ("quit", _) => closing::quit(app),
-        (FREEZE, _) => freeze(app),
-        (_, Some(switch)) => {
-            switches::set(app, switch.caption, !switch.on);
-            show_switches(app);
-        }
-        (location, None) if location.starts_with('#') => window::show_at(app, location),
-        (_, None) => window::show(app),
+    if let Some(switch) = switches::all(app).into_iter().find(|switch| switch.caption == id) {
+        switches::set(app, switch.caption, !switch.on);
+        show_switches(app);
+        return;
+    }
+
+    match id {
+        "quit" => closing::quit(app),
+        FREEZE => freeze(app),
+        location if location.starts_with('#') => window::show_at(app, location),
+        _ => window::show(app),
     }
 }
 
 /// Freezes or resumes placement, according to the state of the menu item after the click.
 fn freeze(app: &AppHandle) {
-    let (Some(tray), Some(core)) = (app.try_state::<Tray>(), app.try_state::<Core>()) else {
-        return;
-    };
+    let Some(tray) = app.try_state::<Tray>() else { return };
+    let Some(core) = app.try_state::<Core>() else { return };
+
     let item = tray.freeze.clone();
     let local = core.local().clone();
     let on = item.is_checked().unwrap_or_default();
+
     let command = async move {
         let result = local.call("placement.freeze".to_owned(), json!({ "on": on })).await;
         if let Err(error) = result {
             tracing::warn!(%error, "placement could not be changed");
             // Undo the check mark; nothing more can be done if that fails too.
-            drop(item.set_checked(!on));
+            let _ = item.set_checked(!on);
         }
     };
     tray.commands.spawn_on(command, async_runtime::handle().inner());

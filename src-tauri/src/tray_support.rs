@@ -13,17 +13,20 @@ pub(crate) fn is_shown(app: &AppHandle) -> bool {
 /// Returns `true` if a tray is registered on the session bus.
 #[cfg(target_os = "linux")]
 fn desktop_has_tray() -> bool {
-    let has_owner = zbus::blocking::Connection::session().and_then(|bus| {
-        let reply = bus.call_method(
-            Some("org.freedesktop.DBus"),
-            "/org/freedesktop/DBus",
-            Some("org.freedesktop.DBus"),
-            "NameHasOwner",
-            &"org.kde.StatusNotifierWatcher",
-        )?;
-        reply.body().deserialize::<bool>()
-    });
-    has_owner.unwrap_or(false)
+    let Ok(bus) = zbus::blocking::Connection::session() else { return false };
+
+    let result = bus.call_method(
+        Some("org.freedesktop.DBus"),
+        "/org/freedesktop/DBus",
+        Some("org.freedesktop.DBus"),
+        "NameHasOwner",
+        &"org.kde.StatusNotifierWatcher",
+    );
+
+    match result {
+        Ok(reply) => reply.body().deserialize::<bool>().unwrap_or(false),
+        Err(_) => false,
+    }
 }
 
 /// Systems other than Linux always have a tray.

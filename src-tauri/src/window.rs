@@ -1,4 +1,8 @@
 //! Windows of the panel: opened, hidden, and reloaded after a crash of their page.
+//!
+//! There is one main window, which is hidden to the tray rather than closed, and a user may open
+//! further windows from links. These windows can call the node, so they may show only the panel;
+//! other web pages open in the browser.
 
 pub(crate) mod closing;
 pub(crate) mod demo;
@@ -38,14 +42,18 @@ const HIDDEN_PAGE_TIMEOUT: Duration = Duration::from_mins(10);
 /// Brings the window to the front; creates the window if none exists.
 pub(crate) fn show(app: &AppHandle) {
     let result = match app.get_webview_window(MAIN_LABEL) {
-        Some(window) => {
-            window.show().and_then(|()| window.unminimize()).and_then(|()| window.set_focus())
-        }
+        Some(window) => raise(&window),
         None => open(app, "").map(drop),
     };
     if let Err(error) = result {
         tracing::warn!(%error, "window could not be shown");
     }
+}
+
+fn raise(window: &WebviewWindow) -> tauri::Result<()> {
+    window.show()?;
+    window.unminimize()?;
+    window.set_focus()
 }
 
 /// Brings the window to the front, at a location of the panel such as `#/computers`.
@@ -60,10 +68,12 @@ pub(crate) fn show_at(app: &AppHandle, location: &str) {
     if let Err(error) = result {
         tracing::warn!(%error, place = location, "cannot navigate the panel");
     }
+
     show(app);
 }
 
-/// Hides the window, keeps its size for the next start, and closes its page after [`HIDDEN_PAGE_TIMEOUT`].
+/// Hides the window, keeps its size for the next start, and closes its page after
+/// [`HIDDEN_PAGE_TIMEOUT`].
 ///
 /// # Errors
 ///
@@ -76,34 +86,46 @@ pub(crate) fn hide(app: &AppHandle) -> tauri::Result<()> {
     let Some(window) = app.get_webview_window(MAIN_LABEL) else { return Ok(()) };
     save_size(app);
     window.hide()?;
+
     let hide_number = HIDE_COUNT.fetch_add(1, Ordering::Relaxed) + 1;
     thread::spawn(move || {
         thread::sleep(HIDDEN_PAGE_TIMEOUT);
+
         let is_hidden = !window.is_visible().unwrap_or(true);
         if is_hidden && HIDE_COUNT.load(Ordering::Relaxed) == hide_number {
             // If this fails, the page only keeps its memory.
-            drop(window.destroy());
+            let _ = window.destroy();
         }
     });
+
     Ok(())
 }
 
 /// Keeps the size of the window for the next start.
 pub(crate) fn save_size(app: &AppHandle) {
     let Some(window) = app.get_webview_window(MAIN_LABEL) else { return };
-    let measure = || -> tauri::Result<WindowSize> {
-        let size = window.inner_size()?.to_logical(window.scale_factor()?);
-        let maximized = window.is_maximized()?;
-        Ok(WindowSize { width: size.width, height: size.height, maximized })
+    let size = match measure(&window) {
+        Ok(size) => size,
+        Err(error) => {
+            tracing::debug!(%error, "cannot read the window size");
+            return;
+        }
     };
-    match measure() {
-        Ok(size) => preferences::change(app, |preferences| {
-            let before = preferences.window;
-            preferences.window =
-                if size.maximized { WindowSize { maximized: true, ..before } } else { size };
-        }),
-        Err(error) => tracing::debug!(%error, "cannot read the window size"),
-    }
+
+    preferences::change(app, |preferences| {
+        if size.maximized {
+            // Keep the earlier size, to which the window returns when it is restored.
+            preferences.window.maximized = true;
+        } else {
+            preferences.window = size;
+        }
+    });
+}
+
+fn measure(window: &WebviewWindow) -> tauri::Result<WindowSize> {
+    let size = window.inner_size()?.to_logical(window.scale_factor()?);
+    let maximized = window.is_maximized()?;
+    Ok(WindowSize { width: size.width, height: size.height, maximized })
 }
 
 /// Returns `true` if a window is visible and focused.
@@ -120,6 +142,7 @@ pub(crate) fn has_focus(app: &AppHandle) -> bool {
 /// Errors of the window system.
 fn open(app: &AppHandle, location: &str) -> tauri::Result<WebviewWindow> {
     let window = build(app, MAIN_LABEL, location, preferences::read(app).window)?;
+
     let handle = app.clone();
     window.on_window_event(move |event| {
         if let WindowEvent::CloseRequested { api, .. } = event {
@@ -127,6 +150,7 @@ fn open(app: &AppHandle, location: &str) -> tauri::Result<WebviewWindow> {
             closing::on_close_requested(&handle);
         }
     });
+
     Ok(window)
 }
 
@@ -137,6 +161,7 @@ fn open_extra_window(app: &AppHandle, location: String) {
 
     let label = format!("{EXTRA_LABEL_PREFIX}{}", WINDOW_COUNT.fetch_add(1, Ordering::Relaxed));
     let app = app.clone();
+
     // Create the window on another thread: the calling window waits for its handler to return, and
     // on Windows no window can be created meanwhile.
     thread::spawn(move || {
@@ -157,6 +182,7 @@ fn build(
     let title = core.title().to_owned();
     let page = WebviewUrl::App(format!("index.html{location}").into());
     let opener = app.clone();
+
     let window = WebviewWindowBuilder::new(app, label, page)
         .title(title)
         .inner_size(size.width.into(), size.height.into())
@@ -167,21 +193,17 @@ fn build(
         .initialization_script(format!("globalThis.coveyPort = {};", core.port()))
         .on_navigation(is_panel)
         .on_new_window(move |url, _| {
-            if is_panel(&url) {
-                open_extra_window(&opener, format!("#{}", url.fragment().unwrap_or_default()));
-            } else if is_web_page(&url)
-                && let Err(error) = desktop::open(url.as_str())
-            {
-                tracing::warn!(%error, "no browser could be opened");
-            }
+            open_link(&opener, &url);
             NewWindowResponse::Deny
         })
         .on_page_load(|window, load| {
+            // The subscriptions of the previous page end when a new page loads.
             if load.event() == PageLoadEvent::Started {
                 window.state::<Subscriptions>().end(window.label());
             }
         })
         .build()?;
+
     let app = app.clone();
     let label = label.to_owned();
     window.on_window_event(move |event| {
@@ -193,11 +215,24 @@ fn build(
             files::forward_drop(&window, paths);
         }
     });
+
     configure(&window)?;
     Ok(window)
 }
 
-/// Restricts navigation to the panel: no external page can reach the control interface.
+/// Opens a link that asks for a new window: the panel in the app, and a web page in the browser.
+fn open_link(app: &AppHandle, url: &Url) {
+    if is_panel(url) {
+        open_extra_window(app, format!("#{}", url.fragment().unwrap_or_default()));
+    } else if is_web_page(url)
+        && let Err(error) = desktop::open(url.as_str())
+    {
+        tracing::warn!(%error, "no browser could be opened");
+    }
+}
+
+/// Returns `true` for an address of the panel. Navigation is restricted to these addresses, so that
+/// no external page can reach the control interface.
 fn is_panel(url: &Url) -> bool {
     url.scheme() == "tauri" || url.host_str() == Some("tauri.localhost")
 }
@@ -223,6 +258,7 @@ fn configure(window: &WebviewWindow) -> tauri::Result<()> {
         {
             context.set_preferred_languages(&["en-US"]);
         }
+
         view.connect_web_process_terminated(|view, reason| {
             tracing::warn!(?reason, "page crashed; reloading");
             view.reload();

@@ -1,5 +1,8 @@
 //! Follows the status of the node: updates the tray, and sends desktop notifications while the
 //! panel has no focus.
+//!
+//! The app subscribes to two topics of the control interface, `status` and `pairing`, and merges
+//! them into one `Status`. Comparing each status with the previous one yields the notifications.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -93,6 +96,7 @@ struct Question {
 struct Request {
     node: String,
     name: String,
+    /// Code that the user compares on both screens.
     digits: String,
 }
 
@@ -120,82 +124,96 @@ impl Status {
 
     /// Adds a nearby node, if it offers this one the membership.
     fn add_offer(&mut self, nearby_node: &Value) {
-        let text = |field: &str| nearby_node.get(field).and_then(Value::as_str).map(str::to_owned);
-        if self.offers.len() < MAX_OFFERS
-            && nearby_node.get("offers").and_then(Value::as_bool) == Some(true)
-            && let Some((node, name)) = text("node").zip(text("name"))
-        {
-            self.offers.entry(node).or_insert(name);
+        let makes_offer = nearby_node.get("offers").and_then(Value::as_bool) == Some(true);
+        if !makes_offer || self.offers.len() >= MAX_OFFERS {
+            return;
         }
+
+        let Some(node) = nearby_node.get("node").and_then(Value::as_str) else { return };
+        let Some(name) = nearby_node.get("name").and_then(Value::as_str) else { return };
+        self.offers.entry(node.to_owned()).or_insert_with(|| name.to_owned());
     }
 
     /// Returns the notifications for what is new since `before`. The first status yields none for
     /// problems, so that problems from before the start of the app are not announced.
     fn notifications_since(&self, before: Option<&Self>) -> Vec<DesktopNotification> {
-        let known_requesters: BTreeSet<&str> = before
-            .iter()
-            .flat_map(|old| &old.requests)
-            .map(|request| request.node.as_str())
-            .collect();
-        let new_requests = self
-            .requests
-            .iter()
-            .filter(|request| !known_requesters.contains(request.node.as_str()));
-        let mut notifications: Vec<DesktopNotification> = new_requests
-            .map(|request| {
-                let text =
-                    format!("Compare the code {} on both screens, then accept.", request.digits);
-                new_notification(
-                    Subject::JoinRequests,
-                    format!("{} asks to join", request.name),
-                    &text,
-                    "#/",
-                )
-            })
-            .collect();
-        let is_new_offer = |(node, _): &(&String, &String)| {
-            before.is_none_or(|old| !old.offers.contains_key(*node))
-        };
-        notifications.extend(self.offers.iter().filter(is_new_offer).map(|(_, name)| {
-            let text = "Open Covey to join its cluster.";
-            new_notification(
-                Subject::JoinRequests,
-                format!("{name} invites this computer"),
-                text,
-                "#/",
-            )
-        }));
-        let is_new = |question: &&Question| {
-            before.is_none_or(|old| {
-                old.questions.iter().all(|old_question| old_question.id != question.id)
-            })
-        };
-        notifications.extend(self.questions.iter().filter(is_new).map(|question| {
+        let empty = Self::default();
+        let before = before.unwrap_or(&empty);
+
+        let mut notifications = self.pairing_notifications(before);
+        notifications.extend(self.question_notifications(before));
+        notifications.extend(self.problem_notifications(before));
+        notifications
+    }
+
+    /// Returns a notification for each new join request and each new offer of membership.
+    fn pairing_notifications(&self, before: &Self) -> Vec<DesktopNotification> {
+        let mut notifications = Vec::new();
+
+        let known_requesters: BTreeSet<&str> =
+            before.requests.iter().map(|request| request.node.as_str()).collect();
+        for Request { node, name, digits } in &self.requests {
+            if !known_requesters.contains(node.as_str()) {
+                let title = format!("{name} asks to join");
+                let text = format!("Compare the code {digits} on both screens, then accept.");
+                notifications.push(new_notification(Subject::JoinRequests, title, text));
+            }
+        }
+
+        for (node, name) in &self.offers {
+            if !before.offers.contains_key(node) {
+                let title = format!("{name} invites this computer");
+                let text = "Open Covey to join its cluster.".to_owned();
+                notifications.push(new_notification(Subject::JoinRequests, title, text));
+            }
+        }
+
+        notifications
+    }
+
+    /// Returns a notification for each new question.
+    fn question_notifications(&self, before: &Self) -> Vec<DesktopNotification> {
+        let mut notifications = Vec::new();
+        for question in &self.questions {
+            if before.questions.iter().any(|known| known.id == question.id) {
+                continue;
+            }
+
             let text = match &question.agent {
                 Some(agent) => format!("{agent} waits for an answer. The first one counts."),
                 None => "Open Covey to answer.".to_owned(),
             };
-            new_notification(Subject::Questions, question.text.clone(), &text, "#/")
-        }));
-        let Some(alert_times) = before.and_then(|old| old.alerted.as_ref()) else {
-            return notifications;
-        };
+            notifications.push(new_notification(Subject::Questions, question.text.clone(), text));
+        }
+
+        notifications
+    }
+
+    /// Returns one notification for each subject that has new problems.
+    fn problem_notifications(&self, before: &Self) -> Vec<DesktopNotification> {
+        let Some(alert_times) = &before.alerted else { return Vec::new() };
+
         let mut new_problems: BTreeMap<Subject, Vec<&Problem>> = BTreeMap::new();
         for problem in &self.problems {
-            if let (Some(at), Some(subject)) = (problem.alerted, problem.notification_subject())
-                && alert_times.get(&problem.key()) != Some(&at)
-            {
+            let Some(alerted_at) = problem.alerted else { continue };
+            let Some(subject) = problem.notification_subject() else { continue };
+
+            let is_announced = alert_times.get(&problem.key()) == Some(&alerted_at);
+            if !is_announced {
                 new_problems.entry(subject).or_default().push(problem);
             }
         }
-        notifications.extend(new_problems.into_iter().filter_map(|(subject, problems)| {
-            let (first, other_problems) = problems.split_first()?;
-            let text = match other_problems.len() {
+
+        let mut notifications = Vec::new();
+        for (subject, problems) in new_problems {
+            let Some((first, others)) = problems.split_first() else { continue };
+            let text = match others.len() {
                 0 => first.detail.clone(),
                 count => format!("And {count} more; the page Home lists all."),
             };
-            Some(new_notification(subject, first.text.clone(), &text, "#/"))
-        }));
+            notifications.push(new_notification(subject, first.text.clone(), text));
+        }
+
         notifications
     }
 
@@ -204,11 +222,27 @@ impl Status {
     fn read(row: &Value, before: Option<&Self>) -> Option<Self> {
         let Self { requests, offers, alerted, .. } = before.cloned().unwrap_or_default();
         let status = Self::deserialize(row).ok()?;
+
         let mut alerted = alerted.unwrap_or_default();
-        alerted.extend(
-            status.problems.iter().filter_map(|problem| Some((problem.key(), problem.alerted?))),
-        );
+        for problem in &status.problems {
+            if let Some(at) = problem.alerted {
+                alerted.insert(problem.key(), at);
+            }
+        }
+
         Some(Self { requests, offers, alerted: Some(alerted), ..status })
+    }
+
+    /// Parses a row of the topic `pairing`, and takes all other fields from `before`.
+    fn read_pairing(row: &Value, before: Option<&Self>) -> Option<Self> {
+        let requests = Vec::deserialize(row.get("requests")?).ok()?;
+
+        let mut status = before.cloned().unwrap_or_default();
+        for nearby_node in row.get("nearby")?.as_array()? {
+            status.add_offer(nearby_node);
+        }
+
+        Some(Self { requests, ..status })
     }
 
     /// Returns a status with `problems` nodes down.
@@ -225,13 +259,12 @@ impl Status {
     }
 }
 
-fn new_notification(
-    subject: Subject,
-    title: String,
-    text: &str,
-    location: &str,
-) -> DesktopNotification {
-    DesktopNotification { subject, title, text: text.to_owned(), location: location.to_owned() }
+/// Merges a row of a topic into the previous status; returns `None` if the row cannot be parsed.
+type MergeRow = fn(&Value, Option<&Status>) -> Option<Status>;
+
+/// Returns a notification that opens the first page of the panel.
+fn new_notification(subject: Subject, title: String, text: String) -> DesktopNotification {
+    DesktopNotification { subject, title, text, location: "#/".to_owned() }
 }
 
 /// Follows the node until the returned subscriptions are dropped.
@@ -241,35 +274,31 @@ fn new_notification(
 /// See [`Local::subscribe`](covey_node::control::Local::subscribe).
 pub(crate) fn follow(app: &AppHandle, core: &Core) -> Result<[Watching; 2], Box<ApiError>> {
     let last_status: Arc<Mutex<Option<Status>>> = Arc::default();
-    let status = {
-        let app = app.clone();
-        let last_status = Arc::clone(&last_status);
-        let mut view = TopicView::default();
-        core.local().subscribe(0, "status", json!({}), move |frame| {
-            on_frame(&app, &last_status, row(&mut view, frame), |before, row| {
-                Status::read(row, before)
-            });
-            true
-        })?
-    };
-    let pairing = {
-        let app = app.clone();
-        let last_status = Arc::clone(&last_status);
-        let mut view = TopicView::default();
-        core.local().subscribe(0, "pairing", json!({}), move |frame| {
-            on_frame(&app, &last_status, row(&mut view, frame), |before, row| {
-                let requests = Vec::deserialize(row.get("requests")?).ok()?;
-                let mut status = before.cloned().unwrap_or_default();
-                row.get("nearby")?
-                    .as_array()?
-                    .iter()
-                    .for_each(|nearby_node| status.add_offer(nearby_node));
-                Some(Status { requests, ..status })
-            });
-            true
-        })?
-    };
+    let status = follow_topic(app, core, "status", Arc::clone(&last_status), Status::read)?;
+    let pairing = follow_topic(app, core, "pairing", last_status, Status::read_pairing)?;
     Ok([status, pairing])
+}
+
+/// Subscribes to `topic`, and merges each of its updates into `last_status`.
+fn follow_topic(
+    app: &AppHandle,
+    core: &Core,
+    topic: &str,
+    last_status: Arc<Mutex<Option<Status>>>,
+    merge: MergeRow,
+) -> Result<Watching, Box<ApiError>> {
+    let app = app.clone();
+    let mut view = TopicView::default();
+
+    let subscription = core.local().subscribe(0, topic, json!({}), move |frame| {
+        if let Some(row) = row(&mut view, frame) {
+            on_row(&app, &last_status, row, merge);
+        }
+        // Stay subscribed.
+        true
+    })?;
+
+    Ok(subscription)
 }
 
 /// Applies `frame` and returns the only row of the topic.
@@ -279,32 +308,36 @@ fn row(view: &mut TopicView, frame: Frame) -> Option<&Value> {
 }
 
 /// Merges `row` into the last status, updates the tray and sends notifications.
-fn on_frame(
-    app: &AppHandle,
-    last_status: &Mutex<Option<Status>>,
-    row: Option<&Value>,
-    merge: impl Fn(Option<&Status>, &Value) -> Option<Status>,
-) {
-    let Some(row) = row else { return };
+fn on_row(app: &AppHandle, last_status: &Mutex<Option<Status>>, row: &Value, merge: MergeRow) {
     let (status, notifications) = {
         let mut last_status = last_status.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(status) = merge(last_status.as_ref(), row) else {
+        let Some(status) = merge(row, last_status.as_ref()) else {
             tracing::warn!("cannot parse the status");
             return;
         };
+
         let notifications = status.notifications_since(last_status.as_ref());
         *last_status = Some(status.clone());
         (status, notifications)
     };
+
     let handle = app.clone();
     let result = app.run_on_main_thread(move || {
         tray::update(&handle, Some(&status));
-        if !notifications.is_empty() && !window::has_focus(&handle) {
-            let muted = preferences::read(&handle).muted;
-            let unmuted = notifications.into_iter().filter(|item| !muted.contains(&item.subject));
-            unmuted.for_each(|item| notification::send(&handle, item));
+
+        // A user who is looking at the panel sees the news there.
+        if notifications.is_empty() || window::has_focus(&handle) {
+            return;
+        }
+
+        let muted = preferences::read(&handle).muted;
+        for content in notifications {
+            if !muted.contains(&content.subject) {
+                notification::send(&handle, content);
+            }
         }
     });
+
     if let Err(error) = result {
         tracing::debug!(%error, "app is ending");
     }

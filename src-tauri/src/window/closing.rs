@@ -1,4 +1,7 @@
 //! Closing the panel's window: hides the window to the tray, or asks if the desktop has no tray.
+//!
+//! Closing the window must not stop the node by surprise, because its agents would stop or move.
+//! The node stops only when the user chooses to quit.
 
 use std::{fs, path::PathBuf, thread};
 
@@ -19,10 +22,12 @@ pub(crate) fn on_close_requested(app: &AppHandle) {
         notice::show(app, &quit_question());
         return;
     }
+
     if let Err(error) = window::hide(app) {
         tracing::warn!(%error, "window could not be hidden");
         return;
     }
+
     if is_first_time(app) {
         notice::show(app, &tray_explanation());
     }
@@ -33,8 +38,10 @@ pub(crate) fn quit(app: &AppHandle) {
     window::save_size(app);
     for window in app.webview_windows().into_values() {
         // A window that fails to hide closes with the app.
-        drop(window.hide());
+        let _ = window.hide();
     }
+
+    // Stopping the node blocks, so it must not happen on the main thread.
     let app = app.clone();
     thread::spawn(move || {
         if let Some(core) = app.try_state::<Core>() {
@@ -52,6 +59,7 @@ pub(crate) fn restart_with_new_identity(app: &AppHandle) {
         // The restarted node stops again and reports the duplicate.
         tracing::warn!(%error, "identity could not be deleted");
     }
+
     app.request_restart();
 }
 
@@ -62,10 +70,12 @@ fn is_first_time(app: &AppHandle) -> bool {
     if marker.exists() {
         return false;
     }
+
     let result = fs::create_dir_all(&folder).and_then(|()| fs::write(&marker, ""));
     if let Err(error) = result {
         tracing::warn!(%error, "cannot record that the tray notice was shown");
     }
+
     true
 }
 

@@ -24,22 +24,25 @@ pub(crate) fn show(app: &AppHandle, url: Url) {
 
     let app = app.clone();
     window.on_window_event(move |event| {
-        if !matches!(event, WindowEvent::Destroyed) {
-            return;
+        if matches!(event, WindowEvent::Destroyed) {
+            let app = app.clone();
+            thread::spawn(move || end_demo(&app));
         }
-        let app = app.clone();
-        thread::spawn(move || {
-            let core = app.state::<Core>();
-            let end = async { core.local().call(EndDemo::COMMAND.to_owned(), json!({})).await };
-            if let Err(error) = tauri::async_runtime::block_on(end) {
-                tracing::warn!(%error, "demo did not end");
-            }
-            if let Some(page) = app.get_webview_window(PAGE_LABEL) {
-                // If this fails, the user closes the window.
-                drop(page.destroy());
-            }
-        });
     });
+}
+
+/// Ends the demo and closes its second window. Blocks until the node has answered.
+fn end_demo(app: &AppHandle) {
+    let core = app.state::<Core>();
+    let end = async { core.local().call(EndDemo::COMMAND.to_owned(), json!({})).await };
+    if let Err(error) = tauri::async_runtime::block_on(end) {
+        tracing::warn!(%error, "demo did not end");
+    }
+
+    if let Some(page) = app.get_webview_window(PAGE_LABEL) {
+        // If this fails, the user closes the window.
+        let _ = page.destroy();
+    }
 }
 
 /// Shows `url` in the window `label`, and returns that window if it is new.
@@ -48,9 +51,17 @@ fn open(app: &AppHandle, label: &str, url: Url, size: WindowSize) -> Option<Webv
         Some(window) => window.navigate(url).and_then(|()| window.set_focus()).map(|()| None),
         None => build(app, label, url, size).map(Some),
     };
-    result.inspect_err(|error| tracing::warn!(%error, "cannot show the demo")).ok().flatten()
+
+    match result {
+        Ok(new_window) => new_window,
+        Err(error) => {
+            tracing::warn!(%error, "cannot show the demo");
+            None
+        }
+    }
 }
 
+/// Creates a window that can only show pages of this computer.
 fn build(app: &AppHandle, label: &str, url: Url, size: WindowSize) -> tauri::Result<WebviewWindow> {
     let opener = app.clone();
     let window = WebviewWindowBuilder::new(app, label, WebviewUrl::External(url))
@@ -68,11 +79,14 @@ fn build(app: &AppHandle, label: &str, url: Url, size: WindowSize) -> tauri::Res
             NewWindowResponse::Deny
         })
         .build()?;
+
     super::configure(&window)?;
     Ok(window)
 }
 
 fn is_on_loopback(url: &Url) -> bool {
-    let is_local = |host: &str| host == "127.0.0.1" || host.ends_with(".localhost");
-    url.scheme() == "http" && url.port().is_some() && url.host_str().is_some_and(is_local)
+    let Some(host) = url.host_str() else { return false };
+
+    let is_local = host == "127.0.0.1" || host.ends_with(".localhost");
+    url.scheme() == "http" && url.port().is_some() && is_local
 }

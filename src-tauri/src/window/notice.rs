@@ -5,7 +5,7 @@
 
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, PoisonError},
+    sync::{Mutex, MutexGuard, PoisonError},
 };
 
 use tauri::{
@@ -51,6 +51,7 @@ impl Choice {
     const ALL: [Self; 5] =
         [Self::Understood, Self::Stay, Self::Quit, Self::Restart, Self::Separate];
 
+    /// Returns the name of the choice in the link of its button.
     fn word(self) -> &'static str {
         match self {
             Self::Understood => "understood",
@@ -76,29 +77,34 @@ impl Choice {
 #[derive(Debug, Default)]
 pub(crate) struct Notices(Mutex<BTreeMap<&'static str, Notice>>);
 
+impl Notices {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<&'static str, Notice>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
 /// Shows `notice` in a separate window.
 pub(crate) fn show(app: &AppHandle, notice: &Notice) {
     let label = notice.label;
-    {
-        let state = app.state::<Notices>();
-        let mut open_notices = state.0.lock().unwrap_or_else(PoisonError::into_inner);
-        open_notices.insert(label, notice.clone());
-    }
+    app.state::<Notices>().lock().insert(label, notice.clone());
+
     if let Some(notice_window) = app.get_webview_window(label) {
-        drop(notice_window.set_focus());
+        // The window stays open even if it cannot get the focus.
+        let _ = notice_window.set_focus();
         return;
     }
+
     if let Err(error) = build(app, notice) {
         tracing::warn!(%error, title = notice.title, "notice could not be shown");
     }
 }
 
+/// Creates the window of a notice, which loads its page from `serve_page`.
 fn build(app: &AppHandle, notice: &Notice) -> tauri::Result<()> {
     let label = notice.label;
-    let address: Url = match format!("{SCHEME}://localhost/{label}").parse() {
-        Ok(address) => address,
-        Err(error) => return Err(tauri::Error::InvalidUrl(error)),
-    };
+    let address =
+        Url::parse(&format!("{SCHEME}://localhost/{label}")).map_err(tauri::Error::InvalidUrl)?;
+
     let handle = app.clone();
     WebviewWindowBuilder::new(app, label, WebviewUrl::CustomProtocol(address))
         .title(format!("Covey: {}", notice.title))
@@ -106,6 +112,8 @@ fn build(app: &AppHandle, notice: &Notice) -> tauri::Result<()> {
         .resizable(true)
         .on_navigation(move |url| {
             let Some(choice) = choice_from_url(url) else { return is_notice(url) };
+
+            // The link of a button is executed instead of loaded.
             apply_choice(&handle, label, choice);
             false
         })
@@ -119,14 +127,21 @@ fn is_notice(url: &Url) -> bool {
 
 /// Parses the choice from the URL of a button.
 fn choice_from_url(url: &Url) -> Option<Choice> {
-    let word = url.path().strip_prefix("/choose/").filter(|_| is_notice(url))?;
+    if !is_notice(url) {
+        return None;
+    }
+
+    let word = url.path().strip_prefix("/choose/")?;
     Choice::ALL.into_iter().find(|choice| choice.word() == word)
 }
 
+/// Closes the notice `label`, and does what the user has chosen.
 fn apply_choice(app: &AppHandle, label: &str, choice: Choice) {
     if let Some(notice) = app.get_webview_window(label) {
-        drop(notice.destroy());
+        // The choice takes effect even if the window fails to close.
+        let _ = notice.destroy();
     }
+
     match choice {
         Choice::Understood => {}
         Choice::Stay => window::show(app),
@@ -139,15 +154,18 @@ fn apply_choice(app: &AppHandle, label: &str, choice: Choice) {
 /// Serves the page of a notice.
 pub(crate) fn serve_page(app: &AppHandle, request: &Request<Vec<u8>>) -> Response<Vec<u8>> {
     let state = app.state::<Notices>();
-    let open_notices = state.0.lock().unwrap_or_else(PoisonError::into_inner);
+    let open_notices = state.lock();
     let label = request.uri().path().trim_start_matches('/');
-    let page = open_notices.get(label).map_or_else(String::new, page);
-    let mut response = Response::new(page.into_bytes());
+    let html = open_notices.get(label).map(page).unwrap_or_default();
+
+    let mut response = Response::new(html.into_bytes());
+
     let headers = response.headers_mut();
     headers
         .insert(header::CONTENT_TYPE, header::HeaderValue::from_static("text/html; charset=utf-8"));
     let policy = header::HeaderValue::from_static("default-src 'none'; style-src 'unsafe-inline'");
     headers.insert(header::CONTENT_SECURITY_POLICY, policy);
+
     response
 }
 
@@ -166,31 +184,31 @@ a:first-child { background: #0a66c2; border-color: #0a66c2; color: #fff }
 a:focus-visible { outline: 3px solid light-dark(#0a66c2, #6cc5ff); outline-offset: 2px }
 ";
 
+/// Renders a notice as an HTML page.
 fn page(notice: &Notice) -> String {
     let title = escaped(&notice.title);
-    let text: Vec<String> =
-        notice.text.iter().map(|line| format!("<p>{}</p>", escaped(line))).collect();
+
+    let mut paragraphs = String::new();
+    for paragraph in &notice.text {
+        paragraphs.push_str(&format!("<p>{}</p>", escaped(paragraph)));
+    }
+
     let detail = match notice.detail.as_str() {
         "" => String::new(),
         detail => format!("<pre>{}</pre>", escaped(detail)),
     };
-    let choices: Vec<String> = notice
-        .choices
-        .iter()
-        .map(|choice| {
-            format!(
-                "<a role=\"button\" href=\"/choose/{}\">{}</a>",
-                choice.word(),
-                choice.caption()
-            )
-        })
-        .collect();
+
+    let mut buttons = String::new();
+    for choice in notice.choices {
+        let word = choice.word();
+        let caption = choice.caption();
+        buttons.push_str(&format!("<a role=\"button\" href=\"/choose/{word}\">{caption}</a>"));
+    }
+
     format!(
         "<!doctype html><html lang=\"en\"><head><meta charset=\"utf-8\"><title>{title}</title>\
-         <style>{STYLE}</style></head><body><main><h1>{title}</h1>{}{detail}<nav>{}</nav></main>\
-         </body></html>",
-        text.concat(),
-        choices.concat()
+         <style>{STYLE}</style></head><body><main><h1>{title}</h1>{paragraphs}{detail}\
+         <nav>{buttons}</nav></main></body></html>"
     )
 }
 
