@@ -1,4 +1,7 @@
 //! `cargo xtask bench`: builds a release and measures its performance.
+//!
+//! The measurements are grouped into *areas*, which are named on the command line. The area `scale`
+//! runs in the simulator; all others are measured by the program in `tests/bench`.
 
 use std::path::PathBuf;
 
@@ -22,31 +25,46 @@ const PEERS: &str = "--peers";
 /// Python package of `LiteLLM`, with which the model gateway is compared.
 const LITELLM: &str = "litellm[proxy]==1.108.22";
 
-/// Measures the given areas, or all; with `--json`, one object per line, and with `--peers` also other
-/// projects.
+/// Measures the given areas, or all.
+///
+/// `--json` prints one object per line, and `--peers` also measures other projects.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
     redirect_output();
-    let areas = arguments.iter().filter(|argument| !argument.starts_with("--"));
-    let (scale_areas, other_areas): (Vec<&String>, Vec<&String>) =
-        areas.partition(|area| *area == SCALE);
-    if !scale_areas.is_empty() || other_areas.is_empty() {
+
+    let areas: Vec<&str> = arguments
+        .iter()
+        .map(String::as_str)
+        .filter(|argument| !argument.starts_with("--"))
+        .collect();
+    let wants_all = areas.is_empty();
+
+    if wants_all || areas.contains(&SCALE) {
         measure_scale(arguments)?;
     }
-    if !scale_areas.is_empty() && other_areas.is_empty() {
-        return Ok(());
+    if wants_all || areas.iter().any(|area| *area != SCALE) {
+        measure_release(arguments)?;
     }
-    let with_peers = arguments.iter().any(|argument| argument == PEERS);
-    let is_for_benchmark = |argument: &&String| ![SCALE, PEERS].contains(&argument.as_str());
-    let arguments: Vec<&String> = arguments.iter().filter(is_for_benchmark).collect();
+
+    Ok(())
+}
+
+/// Builds a release, and measures the areas other than `scale` with it.
+fn measure_release(arguments: &[String]) -> Result<(), Failure> {
     packages::ensure(&[WINDOW, NETWORKS, PYTHON, BROWSER, DISPLAY].concat())?;
-    let peers = with_peers.then(install_peers).transpose()?;
+    let with_peers = arguments.iter().any(|argument| argument == PEERS);
+    let peers = if with_peers { Some(install_peers()?) } else { None };
+
     run::build_panel()?;
     javascript::install("tests/panel")?;
     print_line("a release build takes some 20 minutes on two cores");
     cargo().words("build --release --workspace --bins").run()?;
+
     let bench = places::target().join("release/covey-bench");
-    // The benchmark runs scripts with this Node.js.
-    let command = javascript::js(&bench.to_string_lossy())?.args(&arguments);
+    let mut bench_arguments = arguments.to_vec();
+    bench_arguments.retain(|argument| argument != SCALE && argument != PEERS);
+
+    // The benchmark runs scripts, so it needs Node.js in its `PATH`.
+    let command = javascript::js(&bench.to_string_lossy())?.args(&bench_arguments);
     match peers {
         Some(folder) => command.arg(PEERS).arg(folder).run_redirected(),
         None => command.run_redirected(),
@@ -56,6 +74,7 @@ pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
 /// Installs the programs of other projects. Returns the virtual environment of `LiteLLM`.
 fn install_peers() -> Result<PathBuf, Failure> {
     packages::ensure(packages::PEERS)?;
+
     let folder = places::target().join("litellm");
     cmd("python3").words("-m venv").arg(&folder).run()?;
     cmd(&folder.join("bin/pip").to_string_lossy()).words("install --quiet").arg(LITELLM).run()?;

@@ -57,23 +57,26 @@ pub(crate) struct Packing<'a> {
     pub(crate) version: &'a str,
     /// Folder for the packages.
     pub(crate) output: &'a Path,
-    /// Selects the fastest compression.
+    /// Whether the package is only for a test, in which case the fastest compression is used.
     pub(crate) is_for_check: bool,
 }
 
 /// Builds the packages of one kind into the folder `packages` of the target folder.
 pub(crate) fn bundle(arguments: &[String]) -> Result<(), Failure> {
+    // The kind is checked first, so that a typing error fails before anything is built.
     let kind = arguments.join(" ");
     let make_kind: fn(&Path) -> Result<(), Failure> = match (kind.as_str(), env::consts::OS) {
         ("" | "desktop", "linux" | "macos") => make_desktop,
         ("linux-x64", "linux") => |output| make_headless(Architecture::Amd64, output),
         ("linux-arm64", "linux") => |output| make_headless(Architecture::Arm64, output),
-        ("windows", "linux") => |output| windows::pack(&for_release(&windows::build()?, output)),
+        ("windows", "linux") => make_windows,
         _ => return Err(Failure::Usage(USAGE.to_owned())),
     };
+
     let output = places::target().join("packages");
     fs::create_dir_all(&output).map_err(|source| io_failure(&output, source))?;
     run::build_panel()?;
+
     print_line("a release build takes half an hour or more on two cores");
     make_kind(&output)?;
     print_line(&format!("the packages are in {}", output.display()));
@@ -85,12 +88,19 @@ fn for_release<'a>(programs: &'a Path, output: &'a Path) -> Packing<'a> {
 }
 
 fn make_headless(architecture: Architecture, output: &Path) -> Result<(), Failure> {
-    headless::pack(&for_release(&headless::build(architecture)?, output), architecture)
+    let programs = headless::build(architecture)?;
+    headless::pack(&for_release(&programs, output), architecture)
+}
+
+fn make_windows(output: &Path) -> Result<(), Failure> {
+    let programs = windows::build()?;
+    windows::pack(&for_release(&programs, output))
 }
 
 fn make_desktop(output: &Path) -> Result<(), Failure> {
     packages::ensure(packages::WINDOW)?;
-    cmd("cp").args(&make(Profile::Release)?).arg(output).run()
+    let package_paths = make(Profile::Release)?;
+    cmd("cp").args(&package_paths).arg(output).run()
 }
 
 /// Builds and packs the command line and the app; returns the packages.
@@ -98,9 +108,10 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
     let release: &[&str] = if profile == Profile::Release { &["--release"] } else { &[] };
     // Build all programs in one call, with the features of the whole workspace. A build by the
     // bundler would compile the dependencies again.
-    let build =
-        cargo().words("build --workspace --bin covey --bin covey-guard --bin covey-desktop");
-    build.args(release).run()?;
+    cargo()
+        .words("build --workspace --bin covey --bin covey-guard --bin covey-desktop")
+        .args(release)
+        .run()?;
     stage(profile)?;
 
     // The app for macOS gets the ad-hoc signature of `tauri.conf.json`.
@@ -110,6 +121,7 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
         Profile::Release => "deb,rpm --no-sign",
     };
     let debug: &[&str] = if profile == Profile::Debug { &["--debug"] } else { &[] };
+
     javascript::install("src-tauri")?;
     javascript::js("npm")?
         .words("exec -- tauri bundle --ci --bundles")
@@ -117,26 +129,30 @@ pub(crate) fn make(profile: Profile) -> Result<Vec<PathBuf>, Failure> {
         .args(debug)
         .folder("src-tauri")
         .run()?;
+
     let folder = places::target().join(profile.folder()).join("bundle");
     let mut package_paths = Vec::new();
     for extension in [".deb", ".rpm", ".dmg"] {
         package_paths.extend(files::below(&folder, extension)?);
     }
+
     Ok(package_paths)
 }
 
-/// Puts the command line, the guard and the generated files in the place configured for the bundler.
+/// Puts the command line, the guard and the generated files where the bundler expects them.
 fn stage(profile: Profile) -> Result<(), Failure> {
     let folder = places::root().join("src-tauri/bundle");
     fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
+
     for name in PROGRAMS {
         let from = places::target().join(profile.folder()).join(name);
         fs::copy(&from, folder.join(name)).map_err(|source| io_failure(&from, source))?;
     }
+
     notices::write(DESKTOP_PACKAGES, "host-tuple", &folder)?;
     if cfg!(target_os = "linux") {
-        help::write(|| cmd("env").arg(folder.join("covey")), &folder)
-    } else {
-        Ok(())
+        help::write(|| cmd("env").arg(folder.join("covey")), &folder)?;
     }
+
+    Ok(())
 }

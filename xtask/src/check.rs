@@ -1,8 +1,8 @@
 //! Runs the stages of `cargo xtask test` and `cargo xtask lint`, and gives the verdict.
 //!
-//! A check runs on after a failed test, so that one run of hours shows all of them. It ends at a step
-//! that fails, such as the build. What this machine cannot run is skipped, and named in the verdict.
-//! If the variable `CI` is set, a skip fails the check.
+//! A check continues after a failed test, so that one run of several hours shows all failures. It
+//! ends at a step that fails, such as the build. What this machine cannot run is skipped, and named
+//! in the verdict. If the variable `CI` is set, a skip fails the check.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,9 +32,12 @@ pub(crate) struct Stage {
     work: Work,
 }
 
+/// What a stage does.
 #[derive(Clone, Copy, Debug)]
 enum Work {
+    /// Does the work directly; a failure ends the check.
     Step(fn(Depth) -> Result<(), Failure>),
+    /// Lists tests for the test runner.
     Tests(fn(Depth) -> Result<Vec<Job>, Failure>),
 }
 
@@ -97,7 +100,9 @@ impl Depth {
 /// Splits `STAGE… [-- FILTER…]` into the names of stages and the filters.
 pub(crate) fn split_filters(arguments: &[String]) -> (&[String], &[String]) {
     let mut parts = arguments.splitn(2, |argument| argument == "--");
-    (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
+    let names = parts.next().unwrap_or_default();
+    let filters = parts.next().unwrap_or_default();
+    (names, filters)
 }
 
 /// Returns the stages with the given names, in the order of `all`.
@@ -106,7 +111,8 @@ pub(crate) fn split_filters(arguments: &[String]) -> (&[String], &[String]) {
 ///
 /// `usage` and the list of stages, if a name is unknown.
 pub(crate) fn select(all: &[Stage], names: &[String], usage: &str) -> Result<Vec<Stage>, Failure> {
-    if names.iter().any(|name| all.iter().all(|stage| stage.name != name)) {
+    let are_known = names.iter().all(|name| all.iter().any(|stage| stage.name == name));
+    if !are_known {
         let rows: Vec<String> =
             all.iter().map(|stage| format!("  {:14}{}", stage.name, stage.description)).collect();
         return Err(Failure::Usage(format!("{usage}\n\n{}", rows.join("\n"))));
@@ -148,13 +154,8 @@ impl Check<'_> {
         let missing = packages::offer(&needed)?;
         report.stage_times.push(("system packages".to_owned(), start.elapsed()));
 
-        // The tests of `deep` keep the machine busy without the help of other stages.
-        let share_queue = |first: &Stage, second: &Stage| {
-            self.depth != Depth::Deep && first.has_tests() && second.has_tests()
-        };
-        for group in self.stages.chunk_by(share_queue) {
-            let names: Vec<&str> = group.iter().map(|stage| stage.name).collect();
-            let names = names.join(" ");
+        for group in self.stages.chunk_by(|first, second| self.share_queue(first, second)) {
+            let names = group.iter().map(|stage| stage.name).collect::<Vec<_>>().join(" ");
             print_line(&format!("\n[{}] {names}", format_duration(start.elapsed())));
 
             let group_start = Instant::now();
@@ -165,12 +166,21 @@ impl Check<'_> {
         if !self.filters.is_empty() && report.is_empty() {
             return Err(Failure::Usage(format!("no test matches {}", self.filters.join(" "))));
         }
+
         report.print_times();
-        let verdict = report.verdict(env::var_os("CI").is_some_and(|value| !value.is_empty()))?;
+        let is_ci = env::var_os("CI").is_some_and(|value| !value.is_empty());
+        let verdict = report.verdict(is_ci)?;
         print_line(&format!("{}  {verdict}", format_duration(start.elapsed())));
         Ok(())
     }
 
+    /// Returns `true` if the tests of two adjacent stages may run at the same time.
+    fn share_queue(&self, first: &Stage, second: &Stage) -> bool {
+        // The tests of `deep` keep the machine busy without the help of other stages.
+        self.depth != Depth::Deep && first.has_tests() && second.has_tests()
+    }
+
+    /// Runs stages that share a queue, and adds their results to `report`.
     fn run_group(
         &self,
         group: &[Stage],
@@ -200,15 +210,17 @@ impl Check<'_> {
                 Outcome::Passed => report.passed_tests.push((time, name)),
                 Outcome::Skipped(reason) => report.skip(name, reason),
                 Outcome::Failed(_) => {
+                    // The name `STAGE TEST` becomes the arguments `STAGE -- TEST`.
                     let selection = name.replacen(' ', " -- ", 1);
                     report.failed_tests.push(format!("cargo xtask {} {selection}", self.task));
                 }
             }
         }
+
         Ok(())
     }
 
-    /// Runs a step, or returns the tests of a stage with the name of the stage before theirs.
+    /// Runs a step, or lists the selected tests of a stage, each named `STAGE TEST`.
     fn begin(&self, stage: &Stage, missing_packages: &BTreeSet<&str>) -> Result<Vec<Job>, Failure> {
         let mut missing = stage.packages.concat();
         missing.retain(|package| missing_packages.contains(package));
@@ -217,17 +229,22 @@ impl Check<'_> {
         }
 
         let mut jobs = match stage.work {
-            Work::Step(step) => return step(self.depth).map(|()| Vec::new()),
+            Work::Step(step) => {
+                step(self.depth)?;
+                return Ok(Vec::new());
+            }
             Work::Tests(list) => list(self.depth)?,
         };
 
         if !self.filters.is_empty() {
             jobs.retain(|job| self.filters.iter().any(|filter| job.name.contains(filter)));
         }
+
         for job in &mut jobs {
             job.name = format!("{} {}", stage.name, job.name);
             job.command.envs(self.depth.variables());
         }
+
         Ok(jobs)
     }
 }
@@ -260,6 +277,7 @@ impl Report {
             let check = "FAILED; these commands repeat the failed tests";
             return Err(Failure::Findings { check, lines: self.failed_tests.clone() });
         }
+
         if self.skipped.is_empty() {
             return Ok(match self.passed_tests.len() {
                 0 => "passed; nothing was skipped".to_owned(),
@@ -275,6 +293,7 @@ impl Report {
                 lines.push(format!("  and {} more", names.len() - SKIPPED_TESTS_SHOWN));
             }
         }
+
         if is_ci {
             return Err(Failure::Findings { check: "FAILED, because CI may skip nothing", lines });
         }

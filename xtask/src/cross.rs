@@ -15,8 +15,8 @@ use crate::{
 
 const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGUMENT…]";
 
-/// Packages of `covey` and of its host, as arguments of cargo. Commands that select at least these
-/// packages share the compiled dependencies.
+/// Packages of the command line and of the runner, as arguments of cargo. Commands that select at
+/// least these packages share the compiled dependencies.
 pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-runner";
 
 /// Shortens debug builds, whose programs run only in emulators.
@@ -36,18 +36,24 @@ pub(crate) enum Target {
 /// Runs cargo for the system that the first argument names. Without further arguments, builds
 /// `covey` and `covey-guard`, or checks them if they cannot be linked.
 pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
-    let usage = || Failure::Usage(USAGE.to_owned());
-    let (system, rest) = arguments.split_first().ok_or_else(usage)?;
-    let target = Target::ALL.into_iter().find(|target| target.word() == system);
-    let target = target.ok_or_else(usage)?;
-    let Some((subcommand, rest)) = rest.split_first() else {
+    let Some((system, cargo_arguments)) = arguments.split_first() else {
+        return Err(Failure::Usage(USAGE.to_owned()));
+    };
+    let Some(target) = Target::ALL.into_iter().find(|target| target.word() == system) else {
+        return Err(Failure::Usage(USAGE.to_owned()));
+    };
+
+    let Some((subcommand, rest)) = cargo_arguments.split_first() else {
         let subcommand = if target.can_link() { "build" } else { "check" };
         return target.cargo()?.arg(subcommand).words(PACKAGES).words("-p covey-node --bins").run();
     };
-    if !target.can_link() && !["check", "clippy", "tree"].contains(&subcommand.as_str()) {
+
+    let needs_linker = !["check", "clippy", "tree"].contains(&subcommand.as_str());
+    if needs_linker && !target.can_link() {
         let text = "only a Mac can link programs for macOS; `check` and `clippy` work here";
         return Err(Failure::Usage(text.to_owned()));
     }
+
     target.subcommand(subcommand)?.args(rest).run()
 }
 
@@ -55,9 +61,14 @@ pub(crate) fn cross(arguments: &[String]) -> Result<(), Failure> {
 /// the same code as x86-64, and the stage `systems` compiles it.
 pub(crate) fn lint() -> Result<(), Failure> {
     for target in [Target::Windows, Target::MacOs] {
-        let call = target.subcommand("clippy")?.words(PACKAGES).words("-p covey-desktop");
-        call.words("--keep-going -- -D warnings").run()?;
+        target
+            .subcommand("clippy")?
+            .words(PACKAGES)
+            .words("-p covey-desktop")
+            .words("--keep-going -- -D warnings")
+            .run()?;
     }
+
     Ok(())
 }
 
@@ -88,32 +99,44 @@ impl Target {
         self.subcommand("")
     }
 
-    /// Like [`cargo`](Self::cargo). Clippy sees only the options that follow its `name`.
+    /// Like [`cargo`](Self::cargo), but puts the subcommand `name` before the options, because
+    /// clippy sees only the options that follow its name.
     fn subcommand(self, name: &str) -> Result<Cmd, Failure> {
         let call = self.with_c_compiler(cargo())?.env("CARGO_BUILD_TARGET", self.triple());
-        let mut flags = Vec::new();
+
         // With a target, these flags do not reach build scripts and macros.
-        flags.extend(sysroot::ensure(self)?.map(|path| format!("--sysroot={}", path.display())));
+        let mut flags = Vec::new();
+        if let Some(path) = sysroot::ensure(self)? {
+            flags.push(format!("--sysroot={}", path.display()));
+        }
         if self == Self::LinuxArm64 {
             flags.push("-Ctarget-feature=+crt-static".to_owned());
             // The static glibc reaches only 4,096 entries of the global offset table, and a
             // position-independent debug build has twice as many.
             flags.push("-Crelocation-model=static".to_owned());
         }
-        let call = call.env_quietly("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"));
-        Ok(call.words(name).words(CHEAP_PROFILE))
+
+        Ok(call
+            .env_quietly("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f"))
+            .words(name)
+            .words(CHEAP_PROFILE))
     }
 
+    /// Installs the C compiler for this target, and configures `call` to use it.
     fn with_c_compiler(self, call: Cmd) -> Result<Cmd, Failure> {
         match self {
             // Rust and the build scripts find this compiler by its name.
-            Self::Windows => packages::ensure(&["gcc-mingw-w64-x86-64-posix"]).map(|()| call),
+            Self::Windows => {
+                packages::ensure(&["gcc-mingw-w64-x86-64-posix"])?;
+                Ok(call)
+            }
             Self::LinuxArm64 if (OS, ARCH) != ("linux", "aarch64") => {
                 packages::ensure(&["gcc-aarch64-linux-gnu", "libc6-dev-arm64-cross"])?;
                 let linker = "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER";
                 Ok(call.env(linker, "aarch64-linux-gnu-gcc"))
             }
-            // A check never reads the object files of the dependencies' C code.
+            // A check never reads the object files of the dependencies' C code, so the program
+            // `true` can stand in for the compiler.
             Self::MacOs if !self.can_link() => Ok(call
                 .env("CC_aarch64_apple_darwin", "true")
                 .env("AR_aarch64_apple_darwin", "true")

@@ -1,5 +1,7 @@
-//! Check of the Debian package: contents, start, and declared dependencies against linked
-//! libraries.
+//! Check of the app's Debian package, the stage `deb` of `cargo xtask lint`.
+//!
+//! The package must contain the expected files, and its `covey` must start. It must also declare a
+//! dependency for every library that its programs link, or it would fail on a fresh system.
 
 use std::{fs, path::Path};
 
@@ -36,11 +38,12 @@ pub(crate) fn check() -> Result<(), Failure> {
     }
 
     run::build_panel()?;
-    let packages = bundle::make(Profile::Debug)?;
-    let Some(package) = packages.iter().find(|path| path.extension().is_some_and(|e| e == "deb"))
+    let built = bundle::make(Profile::Debug)?;
+    let Some(package) = built.iter().find(|path| path.extension().is_some_and(|e| e == "deb"))
     else {
         return Err(Failure::Missing("the bundler made no .deb".to_owned()));
     };
+
     let unpack_folder = places::target().join("unpacked");
     if unpack_folder.exists() {
         fs::remove_dir_all(&unpack_folder).map_err(|source| io_failure(&unpack_folder, source))?;
@@ -50,13 +53,16 @@ pub(crate) fn check() -> Result<(), Failure> {
     let depends_field = cmd("dpkg-deb").arg("-f").arg(package).arg("Depends").read()?;
     print_line(&format!("  Depends: {}", depends_field.trim()));
     let mut lines = findings(&unpack_folder, &depends_field)?;
+
     let recommends_field = cmd("dpkg-deb").arg("-f").arg(package).arg("Recommends").read()?;
     if !recommends_field.contains(TRAY_LIBRARY) {
         lines.push(format!("the package does not recommend {TRAY_LIBRARY}"));
     }
+
     if !lines.is_empty() {
         return Err(Failure::Findings { check: "package", lines });
     }
+
     cmd("env").arg(unpack_folder.join("usr/bin/covey")).arg("--version").run()
 }
 
@@ -64,14 +70,20 @@ pub(crate) fn check() -> Result<(), Failure> {
 /// library.
 fn findings(unpack_folder: &Path, depends_field: &str) -> Result<Vec<String>, Failure> {
     let mut lines = Vec::new();
-    for file in EXPECTED_FILES.iter().filter(|file| !unpack_folder.join(file).is_file()) {
-        lines.push(format!("the package does not hold /{file}"));
+    for file in EXPECTED_FILES {
+        if !unpack_folder.join(file).is_file() {
+            lines.push(format!("the package does not hold /{file}"));
+        }
     }
-    let entry = fs::read_to_string(unpack_folder.join("usr/share/applications/Covey.desktop"));
-    let entry = entry.unwrap_or_default();
-    for part in LINK_HANDLER_PARTS.iter().filter(|part| !entry.contains(**part)) {
-        lines.push(format!("the desktop entry lacks {part}, so links of Covey do not open"));
+
+    let entry_path = unpack_folder.join("usr/share/applications/Covey.desktop");
+    let entry = fs::read_to_string(entry_path).unwrap_or_default();
+    for part in LINK_HANDLER_PARTS {
+        if !entry.contains(part) {
+            lines.push(format!("the desktop entry lacks {part}, so links of Covey do not open"));
+        }
     }
+
     let installed_packages = depends::closure(depends_field)?;
     for program in files::below(&unpack_folder.join("usr/bin"), "")? {
         for (library, package) in depends::libraries(&program)? {
@@ -82,5 +94,6 @@ fn findings(unpack_folder: &Path, depends_field: &str) -> Result<Vec<String>, Fa
             }
         }
     }
+
     Ok(lines)
 }

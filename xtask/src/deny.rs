@@ -22,6 +22,7 @@ pub(crate) fn check() -> Result<(), Failure> {
     if cargo().words("deny --version").succeeds() {
         return cargo().arg("deny").words(CHECK).run();
     }
+
     let Some(program) = packages::from_conda_forge("cargo-deny", VERSION) else {
         let reason = "cargo-deny not installed; `cargo install --locked cargo-deny` installs it";
         return Err(Failure::Unsupported(reason.to_owned()));

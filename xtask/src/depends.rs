@@ -1,4 +1,7 @@
 //! Dependency closure of a Debian package, and the package that owns a library.
+//!
+//! `deb` uses both to verify that installing Covey's package brings every library that it needs.
+//! The answers come from the dpkg database of this machine.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,6 +28,7 @@ pub(crate) fn libraries(program: &Path) -> Result<Vec<(String, String)>, Failure
         let package = owner(path).unwrap_or_else(|| format!("no package ({path})"));
         libraries.push((name.trim().to_owned(), package));
     }
+
     Ok(libraries)
 }
 
@@ -32,46 +36,66 @@ pub(crate) fn libraries(program: &Path) -> Result<Vec<(String, String)>, Failure
 /// under the path without `/usr`, from before `/lib` became a link to `/usr/lib`.
 fn owner(path: &str) -> Option<String> {
     let resolved_path = fs::canonicalize(path).ok()?.to_string_lossy().into_owned();
-    let legacy_path = resolved_path.strip_prefix("/usr").map(str::to_owned);
-    [Some(resolved_path), legacy_path].into_iter().flatten().find_map(|path| {
-        let answer = cmd("dpkg-query").args(&["-S", &path]).try_read()?;
-        answer.split(':').next().map(str::to_owned)
-    })
+    if let Some(package) = package_listing(&resolved_path) {
+        return Some(package);
+    }
+
+    let legacy_path = resolved_path.strip_prefix("/usr")?;
+    package_listing(legacy_path)
 }
 
-/// Follows dependencies through lines of package name, provided names and dependencies.
+/// Returns the package that lists exactly this path.
+fn package_listing(path: &str) -> Option<String> {
+    let answer = cmd("dpkg-query").args(&["-S", path]).try_read()?;
+    answer.split(':').next().map(str::to_owned)
+}
+
+/// Returns the packages that `declared` needs, directly or indirectly. Each line of `list` has the
+/// name of a package, the names that it provides, and its dependencies, separated by tabs.
 fn transitive_dependencies(declared: &str, list: &str) -> BTreeSet<String> {
     let mut needs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     let mut providers: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for line in list.lines() {
         let mut fields = line.split('\t');
-        let (Some(name), Some(provided), Some(depends)) =
-            (fields.next(), fields.next(), fields.next())
-        else {
-            continue;
-        };
+        let Some(name) = fields.next() else { continue };
+        let Some(provided) = fields.next() else { continue };
+        let Some(depends) = fields.next() else { continue };
+
         needs.insert(name, names(depends));
         for other in names(provided) {
             providers.entry(other).or_default().push(name);
         }
     }
+
     let mut reached = BTreeSet::new();
     let mut open = names(declared);
     while let Some(name) = open.pop() {
         if !reached.insert(name.clone()) {
             continue;
         }
-        open.extend(needs.get(name.as_str()).cloned().unwrap_or_default());
-        open.extend(providers.get(&name).into_iter().flatten().map(|&name| name.to_owned()));
+
+        if let Some(dependencies) = needs.get(name.as_str()) {
+            open.extend_from_slice(dependencies);
+        }
+        // A dependency may be a virtual package, which stands for the packages that provide it.
+        if let Some(packages) = providers.get(&name) {
+            open.extend(packages.iter().map(|&package| package.to_owned()));
+        }
     }
+
     reached
 }
 
 /// Package names in `a (>= 1), b:any | c`, including all alternatives.
 fn names(depends: &str) -> Vec<String> {
-    let name =
-        |part: &str| part.split([' ', '(', ':']).find(|word| !word.is_empty()).map(str::to_owned);
-    depends.split([',', '|']).filter_map(|part| name(part.trim())).collect()
+    let mut names = Vec::new();
+    for part in depends.split([',', '|']) {
+        if let Some(name) = part.trim().split([' ', '(', ':']).find(|word| !word.is_empty()) {
+            names.push(name.to_owned());
+        }
+    }
+
+    names
 }
 
 #[cfg(test)]

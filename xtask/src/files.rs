@@ -3,6 +3,7 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    time::SystemTime,
 };
 
 use crate::{
@@ -15,10 +16,12 @@ use crate::{
 pub(crate) fn below(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, Failure> {
     let mut paths = Vec::new();
     let mut folders = vec![folder.to_path_buf()];
+
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).map_err(|source| io_failure(&folder, source))? {
             let path = entry.map_err(|source| io_failure(&folder, source))?.path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+
             if path.is_dir() && !name.starts_with('.') && name != "node_modules" {
                 folders.push(path);
             } else if name.ends_with(ending) {
@@ -26,8 +29,14 @@ pub(crate) fn below(folder: &Path, ending: &str) -> Result<Vec<PathBuf>, Failure
             }
         }
     }
+
     paths.sort();
     Ok(paths)
+}
+
+/// Returns the time of the last change of a file; `None` if the file is missing or unreadable.
+pub(crate) fn modified_at(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).ok()?.modified().ok()
 }
 
 /// Files that git tracks or would track, relative to the root of the tree.
@@ -35,6 +44,7 @@ pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
     if !cmd("git").arg("--version").succeeds() {
         packages::ensure(&["git"])?;
     }
+
     let root = places::root();
     let mut git = cmd("git");
     // An unpacked archive has no repository; an empty one still applies `.gitignore`.
@@ -43,15 +53,17 @@ pub(crate) fn tracked() -> Result<Vec<String>, Failure> {
         cmd("git").words("init --quiet --bare").arg(&repository).read()?;
         git = git.words("--work-tree . --git-dir").arg(repository);
     }
+
     let list = git.words("ls-files --cached --others --exclude-standard").read()?;
     Ok(list.lines().filter(|line| root.join(line).is_file()).map(str::to_owned).collect())
 }
 
 /// Creates `folder`, without any earlier content, and returns it.
 pub(crate) fn empty_folder(folder: PathBuf) -> Result<PathBuf, Failure> {
-    let removal = if folder.exists() { fs::remove_dir_all(&folder) } else { Ok(()) };
-    removal
-        .and_then(|()| fs::create_dir_all(&folder))
-        .map_err(|source| io_failure(&folder, source))?;
+    if folder.exists() {
+        fs::remove_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
+    }
+
+    fs::create_dir_all(&folder).map_err(|source| io_failure(&folder, source))?;
     Ok(folder)
 }

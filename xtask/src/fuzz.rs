@@ -52,6 +52,7 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), Failure> {
     let (targets, seconds) = parse_arguments(arguments)?;
     let program = build(&targets)?;
     let program = program.as_path();
+
     let mut lines = Vec::new();
     for batch in targets.chunks(PARALLELISM) {
         thread::scope(|scope| {
@@ -59,14 +60,17 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), Failure> {
             for target in batch {
                 threads.push(scope.spawn(move || run(program, target, seconds)));
             }
+
             for thread in threads {
                 match thread.join() {
-                    Ok(result) => lines.extend(result.err().map(|failure| failure.to_string())),
+                    Ok(Ok(())) => {}
+                    Ok(Err(failure)) => lines.push(failure.to_string()),
                     Err(panic) => std::panic::resume_unwind(panic),
                 }
             }
         });
     }
+
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "fuzz", lines }) }
 }
 
@@ -74,11 +78,13 @@ pub(crate) fn fuzz(arguments: &[String]) -> Result<(), Failure> {
 pub(crate) fn wrap_rustc(arguments: &[String]) -> Option<ExitCode> {
     env::var_os(WRAPPER_VARIABLE)?;
     let (rustc, arguments) = arguments.split_first()?;
+
     let mut command = Command::new(rustc);
     command.args(arguments);
     if is_instrumented(arguments) {
         command.args(COVERAGE_FLAGS);
     }
+
     let has_succeeded = command.status().is_ok_and(|status| status.success());
     Some(if has_succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -86,56 +92,74 @@ pub(crate) fn wrap_rustc(arguments: &[String]) -> Option<ExitCode> {
 /// Returns `true` for the arguments of rustc that compile an instrumented crate. Build scripts,
 /// macros and their dependencies have no `--target`, and do not link libFuzzer.
 fn is_instrumented(arguments: &[String]) -> bool {
-    let name = arguments.iter().skip_while(|argument| *argument != "--crate-name").nth(1);
-    let is_listed =
-        name.is_some_and(|name| INSTRUMENTED.iter().any(|start| name.starts_with(start)));
-    is_listed && arguments.iter().any(|argument| argument == "--target")
+    let Some(name) = arguments.iter().skip_while(|argument| *argument != "--crate-name").nth(1)
+    else {
+        return false;
+    };
+
+    let is_listed = INSTRUMENTED.iter().any(|start| name.starts_with(start));
+    let has_target = arguments.iter().any(|argument| argument == "--target");
+    is_listed && has_target
 }
 
 /// Parses `[TARGET…] [--seconds N]`.
 fn parse_arguments(arguments: &[String]) -> Result<(Vec<&'static str>, u32), Failure> {
-    let usage = || {
-        let targets = TARGETS.join(", ");
-        Failure::Usage(format!("cargo xtask fuzz [TARGET…] [--seconds N]\n\ntargets: {targets}"))
-    };
     let mut targets = Vec::new();
     let mut seconds = DEFAULT_SECONDS;
+
     let mut words = arguments.iter();
     while let Some(word) = words.next() {
         if word == "--seconds" {
-            // libFuzzer takes 0 for no limit.
-            let number = words.next().and_then(|number| number.parse::<u32>().ok());
-            seconds = number.filter(|number| *number > 0).ok_or_else(usage)?;
+            // Zero is refused, because libFuzzer would run without a limit.
+            seconds = match words.next().map(|number| number.parse::<u32>()) {
+                Some(Ok(number)) if number > 0 => number,
+                _ => return Err(usage()),
+            };
         } else {
-            targets.push(TARGETS.into_iter().find(|target| target == word).ok_or_else(usage)?);
+            let target = TARGETS.into_iter().find(|target| target == word).ok_or_else(usage)?;
+            targets.push(target);
         }
     }
-    Ok((if targets.is_empty() { TARGETS.to_vec() } else { targets }, seconds))
+
+    if targets.is_empty() {
+        targets = TARGETS.to_vec();
+    }
+    Ok((targets, seconds))
+}
+
+fn usage() -> Failure {
+    let targets = TARGETS.join(", ");
+    Failure::Usage(format!("cargo xtask fuzz [TARGET…] [--seconds N]\n\ntargets: {targets}"))
 }
 
 /// Builds the program that contains `targets`, and returns its path.
 fn build(targets: &[&str]) -> Result<PathBuf, Failure> {
     // libFuzzer is C++.
     packages::ensure(packages::COMPILER)?;
+
     let platform = cmd("rustc").words("--print host-tuple").read()?;
     let platform = platform.trim();
     let wrapper = env::current_exe().map_err(|source| io_failure(Path::new("xtask"), source))?;
     let feature = if targets.contains(&SHELL) { SHELL } else { "libfuzzer" };
+
     cargo()
         .words("build -p covey-fuzz --profile fuzz")
         .args(&["--features", feature, "--target", platform])
         .env("RUSTC_WRAPPER", wrapper)
         .env(WRAPPER_VARIABLE, "1")
         .run()?;
+
     Ok(places::target().join(platform).join("fuzz/covey-fuzz"))
 }
 
 /// Runs a target. Its folder keeps the log, the failed inputs, and the corpus for the next run.
 fn run(program: &Path, target: &str, seconds: u32) -> Result<(), Failure> {
     let folder = places::target().join("fuzzing").join(target);
-    let (corpus, log) = (folder.join("corpus"), folder.join("log"));
+    let corpus = folder.join("corpus");
+    let log = folder.join("log");
     fs::create_dir_all(&corpus).map_err(|source| io_failure(&corpus, source))?;
     let log_file = File::create(&log).map_err(|source| io_failure(&log, source))?;
+
     let call = cmd(&program.to_string_lossy())
         .env("COVEY_FUZZ_TARGET", target)
         .env("COVEY_FUZZ_CORPUS", &corpus)
@@ -145,8 +169,12 @@ fn run(program: &Path, target: &str, seconds: u32) -> Result<(), Failure> {
         .arg(&corpus);
     let command = call.line();
     print_line(&format!("  $ {command}"));
-    let status = call.into_command().stderr(log_file).status();
-    let status = status.map_err(|source| io_failure(program, source))?;
+    let status = call
+        .into_command()
+        .stderr(log_file)
+        .status()
+        .map_err(|source| io_failure(program, source))?;
+
     let output = fs::read(&log).map_err(|source| io_failure(&log, source))?;
     let output = String::from_utf8_lossy(&output);
     if status.success() {
@@ -154,6 +182,7 @@ fn run(program: &Path, target: &str, seconds: u32) -> Result<(), Failure> {
         print_line(&format!("{target}: no finding; {summary}"));
         return Ok(());
     }
+
     let skipped = output.lines().count().saturating_sub(FINDING_LINES);
     let end: Vec<&str> = output.lines().skip(skipped).collect();
     print_line(&format!("\n{target} FAILED; end of {}:\n{}", log.display(), end.join("\n")));

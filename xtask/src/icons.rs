@@ -31,6 +31,7 @@ const STATES: [(&str, &str); 4] = [
 /// Renders all icons into `icons/`.
 pub(crate) fn icons(_: &[String]) -> Result<(), Failure> {
     packages::ensure(packages::ICONS)?;
+
     let folder = places::root().join("icons");
     let scratch = places::target().join("icons");
     fs::create_dir_all(&scratch).map_err(|source| io_failure(&scratch, source))?;
@@ -39,15 +40,18 @@ pub(crate) fn icons(_: &[String]) -> Result<(), Failure> {
     for size in SIZES {
         let file = scratch.join(format!("{size}.png"));
         draw(&folder, "", size, &file, &scratch)?;
+
         let picture = fs::read(&file).map_err(|source| io_failure(&file, source))?;
         if PNG_FILE_SIZES.contains(&size) {
             write(&folder.join(format!("{size}x{size}.png")), &picture)?;
         }
         images.push((size, picture));
     }
+
     for (state, style) in STATES {
         draw(&folder, style, TRAY_ICON_SIZE, &folder.join(format!("tray-{state}.png")), &scratch)?;
     }
+
     write(&folder.join("icon.ico"), &pictures::ico(&images))?;
     write(&folder.join("icon.icns"), &pictures::icns(&images))?;
     print_line(&format!("  the icons are in {}", folder.display()));
@@ -58,6 +62,7 @@ pub(crate) fn icons(_: &[String]) -> Result<(), Failure> {
 fn draw(folder: &Path, style: &str, size: u32, file: &Path, scratch: &Path) -> Result<(), Failure> {
     let sheet = scratch.join("style.css");
     write(&sheet, style.as_bytes())?;
+
     let size = size.to_string();
     cmd("rsvg-convert")
         .args(&["-w", &size, "-h", &size, "-s"])

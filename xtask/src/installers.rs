@@ -1,7 +1,7 @@
 //! Check of the archives, the headless package and the installer for Windows.
 //!
-//! This module packs debug builds as the versions 1 and 2. The scripts in `tests/installers` install,
-//! upgrade and remove them, each in a network namespace with nothing but loopback.
+//! This module packs debug builds as the versions 1 and 2. The scripts in `tests/installers`
+//! install, upgrade and remove them, each in a network namespace with nothing but loopback.
 
 use std::{
     fs,
@@ -35,6 +35,7 @@ pub(crate) fn check() -> Result<(), Failure> {
     let amd64 = link_statically(&folder)?;
     let arm64 = cross_build(Target::LinuxArm64)?;
     let windows = stage_windows(&folder)?;
+
     let packing =
         |programs, version| Packing { programs, version, output: &folder, is_for_check: true };
     headless::pack(&packing(&arm64, "1"), Architecture::Arm64)?;
@@ -49,7 +50,8 @@ pub(crate) fn check() -> Result<(), Failure> {
     prefix.apply(script("windows.sh", &folder)).run()
 }
 
-/// Returns the command for a script. The end of its process namespace ends all that it has started.
+/// Returns the command for a script. The script runs in its own process namespace, so that no
+/// process outlives it.
 fn script(name: &str, folder: &Path) -> Cmd {
     cmd("timeout")
         .args(&["--signal=KILL", SCRIPT_TIMEOUT])
@@ -58,31 +60,42 @@ fn script(name: &str, folder: &Path) -> Cmd {
         .folder(folder)
 }
 
-/// Links static programs from the libraries of the stage `build`, and returns their folder. Cargo
-/// would compile every dependency again for the flag.
+/// Links static programs from the libraries of the stage `build`, and returns their folder.
+///
+/// Calls rustc directly, because cargo would compile every dependency again for the static flag.
 fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
-    let build = cargo().words("build --workspace --bins --message-format=json-render-diagnostics");
-    let messages = build.read_messages()?;
+    let messages = cargo()
+        .words("build --workspace --bins --message-format=json-render-diagnostics")
+        .read_messages()?;
     let programs = files::empty_folder(folder.join("static"))?;
+
     let dependencies = places::target().join("debug/deps");
     let mut flags = vec![format!("-Ldependency={}", dependencies.display())];
     for name in ["covey_cli", "covey_runner"] {
-        // Only the metadata is reported under its name with a hash, which the library shares.
+        // Cargo reports the hashed file name only for the `.rmeta`; the `.rlib` has the same stem.
         let start = format!("/lib{name}-");
         let stem = messages
             .split('"')
             .filter(|text| text.contains(&start))
-            .find_map(|text| text.strip_suffix(".rmeta"));
-        let stem = stem.ok_or_else(|| Failure::Missing(format!("cargo has not built {name}")))?;
+            .find_map(|text| text.strip_suffix(".rmeta"))
+            .ok_or_else(|| Failure::Missing(format!("cargo has not built {name}")))?;
         flags.push(format!("--extern={name}={stem}.rlib"));
     }
+
     for (name, inputs) in [
         ("covey", "node-core/cli/src/main.rs -Clink-arg=node-core/cli/static_resolver.c"),
         ("covey-guard", "node-core/runner/src/bin/covey-guard.rs"),
     ] {
-        let call = cmd("rustc").words("--edition=2024 -Cstrip=symbols").arg(headless::STATIC_FLAG);
-        call.args(&flags).words(inputs).arg("-o").arg(programs.join(name)).run()?;
+        cmd("rustc")
+            .words("--edition=2024 -Cstrip=symbols")
+            .arg(headless::STATIC_FLAG)
+            .args(&flags)
+            .words(inputs)
+            .arg("-o")
+            .arg(programs.join(name))
+            .run()?;
     }
+
     Ok(programs)
 }
 
@@ -98,10 +111,14 @@ fn stage_windows(folder: &Path) -> Result<PathBuf, Failure> {
     let covey = cross_build(Target::Windows)?.join("covey.exe");
     let programs = files::empty_folder(folder.join("windows"))?;
     cmd("x86_64-w64-mingw32-strip").arg(covey).arg("-o").arg(programs.join("covey.exe")).run()?;
+
     for name in ["covey-desktop.exe", "WebView2Loader.dll", "netsh.exe"] {
-        let compiler = cmd("x86_64-w64-mingw32-gcc").words("tests/installers/recorder.c -o");
-        compiler.arg(programs.join(name)).run()?;
+        cmd("x86_64-w64-mingw32-gcc")
+            .words("tests/installers/recorder.c -o")
+            .arg(programs.join(name))
+            .run()?;
     }
+
     Ok(programs)
 }
 
@@ -109,6 +126,7 @@ fn stage_windows(folder: &Path) -> Result<PathBuf, Failure> {
 fn check_debian(folder: &Path) -> Result<(), Failure> {
     let root = folder.join("debian");
     cmd("cp").arg("-a").arg(debian_template()?).arg(&root).run()?;
+
     let scripts = places::root().join("tests/installers");
     for part in ["first_boot", "second_boot"] {
         cmd("timeout")
@@ -126,22 +144,26 @@ fn check_debian(folder: &Path) -> Result<(), Failure> {
             .arg(format!("systemd.unit=check@{part}.service"))
             .run()?;
     }
+
     Ok(())
 }
 
 /// Returns a minimal Debian with systemd, which the first call downloads.
 fn debian_template() -> Result<PathBuf, Failure> {
     let template = places::target().join("debian-bookworm");
-    if !template.exists() {
-        let partial = files::empty_folder(template.with_extension("partial"))?;
-        // The namespace takes the mounts of an interrupted run with it.
-        cmd("unshare")
-            .words("--mount debootstrap --variant=minbase")
-            .arg("--include=ca-certificates,dbus,libnss-myhostname,libpam-systemd,systemd")
-            .arg("bookworm")
-            .arg(&partial)
-            .run()?;
-        fs::rename(&partial, &template).map_err(|source| io_failure(&template, source))?;
+    if template.exists() {
+        return Ok(template);
     }
+
+    let partial = files::empty_folder(template.with_extension("partial"))?;
+    // In a mount namespace of its own, an interrupted run leaves no mounts behind.
+    cmd("unshare")
+        .words("--mount debootstrap --variant=minbase")
+        .arg("--include=ca-certificates,dbus,libnss-myhostname,libpam-systemd,systemd")
+        .arg("bookworm")
+        .arg(&partial)
+        .run()?;
+    fs::rename(&partial, &template).map_err(|source| io_failure(&template, source))?;
+
     Ok(template)
 }

@@ -94,8 +94,9 @@ pub(crate) enum Outcome {
 #[derive(Debug)]
 struct Queue {
     waiting: VecDeque<Job>,
-    /// In percent of one core, like `used`.
+    /// CPU time that the running tests may take together, in percent of one core.
     capacity: usize,
+    /// Sum of the weights of the running tests.
     used: usize,
 }
 
@@ -120,7 +121,8 @@ impl Queue {
 /// Runs all `jobs` once, also after a failure, and prints the output of each failed test.
 pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
     let total = jobs.len();
-    let capacity = 100 * thread::available_parallelism().map_or(1, usize::from).min(MAX_CORES);
+    let cores = thread::available_parallelism().map_or(1, usize::from).min(MAX_CORES);
+    let capacity = 100 * cores;
 
     // In the middle of the queue, an exclusive test would hold all others up until the longest
     // running test has ended.
@@ -134,6 +136,7 @@ pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
     let mut last_progress = Instant::now();
     thread::scope(|scope| {
         while results.len() < total {
+            // Start every test that fits, and then wait for any test to end.
             while let Some(job) = foreground.take().or_else(|| background.take()) {
                 scope.spawn(|| sender.send((job.load, job.run())));
             }
@@ -152,6 +155,7 @@ pub(crate) fn run(mut jobs: Vec<Job>) -> Vec<TestResult> {
             results.push(result);
         }
     });
+
     results
 }
 
@@ -175,6 +179,7 @@ impl Job {
                 None => wrapper.env_remove(name),
             };
         }
+
         self.command = wrapper;
     }
 
@@ -195,6 +200,7 @@ impl Job {
             Ok((None, output)) => Outcome::Failed(format!("{output}\nit timed out")),
             Err(error) => Outcome::Failed(format!("it did not start: {error}")),
         };
+
         TestResult { name: self.name, time: start.elapsed(), outcome }
     }
 
@@ -202,7 +208,8 @@ impl Job {
     fn capture(&mut self) -> io::Result<(Option<ExitStatus>, String)> {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
 
-        // A pipe would stay open as long as any process that the test has left behind.
+        // The output goes to a file, because a pipe would stay open as long as any process that the
+        // test has left behind.
         let number = COUNT.fetch_add(1, Ordering::Relaxed);
         let path = places::target().join(format!("test-{}-{number}.log", process::id()));
         let log = File::create(&path)?;
@@ -210,7 +217,8 @@ impl Job {
         let status = self.command.spawn().and_then(|mut child| wait(&mut child));
 
         let output = fs::read(&path)?;
-        let _removal = fs::remove_file(&path);
+        // A log that stays in the target folder does no harm.
+        let _ = fs::remove_file(&path);
         Ok((status?, String::from_utf8_lossy(&output).into_owned()))
     }
 }
@@ -223,6 +231,7 @@ fn wait(child: &mut Child) -> io::Result<Option<ExitStatus>> {
         if let Some(status) = child.try_wait()? {
             return Ok(Some(status));
         }
+
         thread::sleep(pause);
         pause = (pause * 2).min(Duration::from_millis(50));
     }

@@ -33,6 +33,7 @@ pub(crate) fn lint(arguments: &[String]) -> Result<(), Failure> {
         [] => STAGES.to_vec(),
         names => check::select(STAGES, names, "cargo xtask lint [STAGE…]")?,
     };
+
     Check { task: "lint", depth: Depth::Standard, stages, filters }.run()
 }
 
@@ -59,9 +60,11 @@ fn panel(_: Depth) -> Result<Vec<Job>, Failure> {
         let call = javascript::js("npm")?.args(&["run", script]).folder("ui");
         jobs.push(Job::new(script, call, Load::Background));
     }
+
     Ok(jobs)
 }
 
+/// Returns the checks of the doc comments and of the examples in them.
 fn documentation(_: Depth) -> Result<Vec<Job>, Failure> {
     require_component("clippy", "clippy")?;
     let toolchain = cmd("rustc").words("--print sysroot").read()?;
@@ -86,6 +89,7 @@ fn require_component(subcommand: &str, name: &str) -> Result<(), Failure> {
     if cargo().args(&[subcommand, "--version"]).succeeds() {
         return Ok(());
     }
+
     Err(Failure::Missing(format!(
         "this Rust has no `cargo {subcommand}`; run\n\n  rustup component add {name}\n\nand then \
          the same task again"
@@ -108,14 +112,19 @@ const IMPURE: &[&str] = &[
     "wasmtime",
 ];
 
+/// Checks that the node's logic depends on no crate that performs I/O.
 fn purity(_: Depth) -> Result<(), Failure> {
     let call = cargo().words("tree -p covey-node-logic -e normal --prefix none");
     print_line(&format!("  $ {}", call.line()));
     let tree = call.read()?;
-    let lines: Vec<String> = tree
-        .lines()
-        .filter(|line| line.split(' ').next().is_some_and(|name| IMPURE.contains(&name)))
-        .map(|line| format!("covey-node-logic depends on {line}"))
-        .collect();
+
+    let mut lines = Vec::new();
+    for line in tree.lines() {
+        let name = line.split(' ').next().unwrap_or_default();
+        if IMPURE.contains(&name) {
+            lines.push(format!("covey-node-logic depends on {line}"));
+        }
+    }
+
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
 }

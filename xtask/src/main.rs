@@ -39,14 +39,18 @@ use shell::{Failure, print_error, print_line};
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
+
+    // During `cargo xtask fuzz`, cargo starts this program in place of rustc.
     if let Some(code) = fuzz::wrap_rustc(&arguments) {
         return code;
     }
-    let (task, rest) = arguments
-        .split_first()
-        .map_or(("help", &[] as &[String]), |(first, rest)| (first.as_str(), rest));
 
-    match perform(task, rest) {
+    let result = match arguments.split_first() {
+        Some((task, rest)) => perform(task, rest),
+        None => perform("help", &[]),
+    };
+
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             print_error(&failure.to_string());
@@ -91,5 +95,6 @@ fn usage() -> String {
     if bench::exists() {
         lines.insert(6, "cargo xtask bench [AREA…] [--json] [--peers]   measure a release build");
     }
+
     lines.join("\n")
 }

@@ -1,7 +1,7 @@
 //! System packages: lists what a task needs, and installs it with the user's consent.
 //!
-//! On a terminal, the user is asked. Without one, packages are installed only for root, or if `sudo`
-//! is set up to need no password. An installation starts no service and removes no package.
+//! On a terminal, the user is asked. Without one, packages are installed only for root, or if
+//! `sudo` is set up to need no password. An installation starts no service and removes no package.
 
 use std::{
     collections::BTreeSet,
@@ -133,18 +133,22 @@ pub(crate) fn ensure(packages: &[&str]) -> Result<(), Failure> {
     if offer(packages)?.is_empty() {
         return Ok(());
     }
+
     Err(Failure::Missing("this task needs these packages; install them, and run it again".into()))
 }
 
-/// Offers to install the `packages` that are missing. Returns those that are still missing.
+/// Offers to install the `packages` that are missing. Returns the packages that are still missing.
 ///
 /// Without apt nothing is installed, and the build reports any missing library: macOS and Windows
 /// include the web view, and other distributions name these packages differently.
 pub(crate) fn offer<'a>(packages: &[&'a str]) -> Result<BTreeSet<&'a str>, Failure> {
     if cfg!(target_os = "linux") && !packages.is_empty() && !has_dpkg() {
-        let names = Vec::from_iter(BTreeSet::from_iter(packages.iter().copied()));
+        let mut names = packages.to_vec();
+        names.sort_unstable();
+        names.dedup();
         print_line(&format!("This task needs what Debian calls {}.", names.join(" ")));
     }
+
     let missing = missing(packages);
     if missing.is_empty() {
         return Ok(missing);
@@ -160,6 +164,7 @@ pub(crate) fn offer<'a>(packages: &[&'a str]) -> Result<BTreeSet<&'a str>, Failu
         print_error(&format!("Nothing was installed. To install them:\n\n  {}\n", install.line()));
         return Ok(missing);
     }
+
     print_error("Installing them takes a minute or two.");
     install.read()?;
     Ok(BTreeSet::new())
@@ -167,18 +172,25 @@ pub(crate) fn offer<'a>(packages: &[&'a str]) -> Result<BTreeSet<&'a str>, Failu
 
 /// Returns the `packages` that are not installed; none on a system without dpkg.
 pub(crate) fn missing<'a>(packages: &[&'a str]) -> BTreeSet<&'a str> {
+    if !has_dpkg() {
+        return BTreeSet::new();
+    }
+
     let query = cmd("dpkg-query").args(&["-W", "-f=${db:Status-Status} ${Package}\n"]);
-    let Some(list) = query.try_read().filter(|_| has_dpkg()) else { return BTreeSet::new() };
+    let Some(list) = query.try_read() else { return BTreeSet::new() };
 
     let mut missing = BTreeSet::from_iter(packages.iter().copied());
     for package in list.lines().filter_map(|line| line.strip_prefix("installed ")) {
         missing.remove(package);
     }
+
+    // A program that was installed from another source is as good as its package.
     for (package, program) in PROGRAMS {
         if missing.contains(package) && cmd(program).arg("--version").succeeds() {
             missing.remove(package);
         }
     }
+
     missing
 }
 
@@ -192,10 +204,12 @@ pub(crate) fn is_root() -> bool {
     cmd("id").arg("-u").try_read().is_some_and(|id| id == "0")
 }
 
+/// Returns `true` if packages may be installed. On a terminal, asks the user.
 fn has_consent() -> bool {
     if !is_root() && !cmd("sudo").arg("--version").succeeds() {
         return false;
     }
+
     if !io::stdin().is_terminal() {
         // `-k` ignores a password that the user has entered earlier, for something else.
         return is_root() || cmd("sudo").words("-n -k true").succeeds();
@@ -203,8 +217,11 @@ fn has_consent() -> bool {
 
     print_error("Install them with apt? None of their services will be started. [y/N]");
     let mut answer = String::new();
-    io::stdin().read_line(&mut answer).is_ok()
-        && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
+    if io::stdin().read_line(&mut answer).is_err() {
+        return false;
+    }
+
+    matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
 }
 
 /// Returns the program `name` of conda-forge, installed in the target folder; `None` without
@@ -212,12 +229,17 @@ fn has_consent() -> bool {
 pub(crate) fn from_conda_forge(name: &str, version: &str) -> Option<Cmd> {
     let folder = places::target().join(name);
     let program = folder.join("bin").join(name);
+
     if !program.exists() && cmd("micromamba").arg("--version").succeeds() {
-        let install =
-            cmd("micromamba").words("create --yes --quiet --channel conda-forge --prefix");
-        if let Err(failure) = install.arg(&folder).arg(format!("{name}={version}")).run() {
+        let result = cmd("micromamba")
+            .words("create --yes --quiet --channel conda-forge --prefix")
+            .arg(&folder)
+            .arg(format!("{name}={version}"))
+            .run();
+        if let Err(failure) = result {
             print_line(&format!("  {failure}"));
         }
     }
-    program.exists().then(|| cmd(&program.to_string_lossy()))
+
+    if program.exists() { Some(cmd(&program.to_string_lossy())) } else { None }
 }

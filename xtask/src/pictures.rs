@@ -3,11 +3,17 @@
 /// Encodes an `.ico` file: a directory entry of 16 bytes per image, then the images. `pictures`
 /// holds pairs of size and PNG bytes; sizes above 256 are left out.
 pub(crate) fn ico(pictures: &[(u32, Vec<u8>)]) -> Vec<u8> {
+    const HEADER_BYTES: u32 = 6;
+    const ENTRY_BYTES: u32 = 16;
+
     let small_pictures: Vec<_> = pictures.iter().filter(|(size, _)| *size <= 256).collect();
+
+    // The header has three 16-bit fields: reserved, the type (1 for icons), and the image count.
     let mut out = vec![0, 0, 1, 0];
     let count = u16::try_from(small_pictures.len()).unwrap_or(u16::MAX);
     out.extend(count.to_le_bytes());
-    let mut offset = 6 + 16 * u32::from(count);
+
+    let mut offset = HEADER_BYTES + ENTRY_BYTES * u32::from(count);
     for (size, bytes) in &small_pictures {
         let length = length(bytes);
         // The format writes a side of 256 as 0. The entry declares 1 colour plane and 32 bits per
@@ -18,9 +24,11 @@ pub(crate) fn ico(pictures: &[(u32, Vec<u8>)]) -> Vec<u8> {
         out.extend(offset.to_le_bytes());
         offset = offset.saturating_add(length);
     }
+
     for (_, bytes) in &small_pictures {
         out.extend(bytes);
     }
+
     out
 }
 
@@ -36,16 +44,18 @@ pub(crate) fn icns(pictures: &[(u32, Vec<u8>)]) -> Vec<u8> {
         (512, b"ic09"),
         (1024, b"ic10"),
     ];
+
     let mut body = Vec::new();
     for (size, kind) in TYPES {
         if let Some((_, bytes)) = pictures.iter().find(|(picture_size, _)| *picture_size == size) {
             body.extend(kind);
-            body.extend((length(bytes).saturating_add(8)).to_be_bytes());
+            body.extend(length(bytes).saturating_add(8).to_be_bytes());
             body.extend(bytes);
         }
     }
+
     let mut out = b"icns".to_vec();
-    out.extend((length(&body).saturating_add(8)).to_be_bytes());
+    out.extend(length(&body).saturating_add(8).to_be_bytes());
     out.extend(body);
     out
 }

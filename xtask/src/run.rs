@@ -1,14 +1,14 @@
 //! `cargo xtask run`: from a fresh machine to the open window.
 
-use std::{env, fs, path::Path};
+use std::env;
 
 use crate::{
     files, javascript, packages, places,
     shell::{Failure, cargo, print_line},
 };
 
-/// Builds the panel, the app and the command line, and opens the window. Without a display, starts a
-/// headless node, which prints the address of its panel. `options` go to the app.
+/// Builds the panel, the app and the command line, and opens the window. Without a display, starts
+/// a headless node, which prints the address of its panel. `options` go to the app.
 ///
 /// Uses the dev profile, like the tests, so one build serves both; numerical hot spots are
 /// optimised in that profile. A release build takes some forty minutes more.
@@ -43,24 +43,34 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
 /// Builds the panel into `ui/dist` if its sources have changed. Crates that embed the panel are
 /// recompiled after a build.
 pub(crate) fn build_panel() -> Result<(), Failure> {
-    let ui = places::root().join("ui");
-    let dist = ui.join("dist");
-    let modified_at = |path: &Path| fs::metadata(path).and_then(|meta| meta.modified()).ok();
-    // Without `assets`, `dist` holds only the placeholder page, and the panel must be built.
-    if dist.join("assets").exists()
-        && let Some(built_at) = modified_at(&dist.join("index.html"))
-        && files::below(&ui, "")?
-            .iter()
-            .filter(|path| !path.starts_with(&dist))
-            .all(|path| modified_at(path).is_some_and(|at| at < built_at))
-    {
+    if is_panel_up_to_date()? {
         return Ok(());
     }
+
     javascript::install("ui")?;
     javascript::js("npm")?.words("run build").folder("ui").run()
 }
 
+/// Returns `true` if the panel was built after the last change of its sources.
+fn is_panel_up_to_date() -> Result<bool, Failure> {
+    let ui = places::root().join("ui");
+    let dist = ui.join("dist");
+
+    // Without `assets`, `dist` holds only the placeholder page.
+    if !dist.join("assets").exists() {
+        return Ok(false);
+    }
+    let Some(built_at) = files::modified_at(&dist.join("index.html")) else { return Ok(false) };
+
+    let mut sources = files::below(&ui, "")?;
+    sources.retain(|path| !path.starts_with(&dist));
+    Ok(sources.iter().all(|path| files::modified_at(path).is_some_and(|at| at < built_at)))
+}
+
 fn has_display() -> bool {
-    let is_set = |name| env::var_os(name).is_some_and(|value| !value.is_empty());
     !cfg!(target_os = "linux") || is_set("DISPLAY") || is_set("WAYLAND_DISPLAY")
+}
+
+fn is_set(variable: &str) -> bool {
+    env::var_os(variable).is_some_and(|value| !value.is_empty())
 }

@@ -1,4 +1,7 @@
 //! Runs external programs and prints their command lines.
+//!
+//! Every task builds its commands with `cmd` or `cargo`. A command line is printed as a person
+//! would type it, so that a failed step can be repeated by hand. All errors are a `Failure`.
 
 use std::{
     ffi::{OsStr, OsString},
@@ -61,7 +64,7 @@ pub(crate) fn cmd(program: &str) -> Cmd {
 /// Returns a command for the cargo that runs this task, without the package variables that cargo
 /// has set for the task.
 ///
-/// Build scripts depend on these variables, so `cargo build` would compile their crates again.
+/// Build scripts depend on these variables, so leaving them set would make cargo rebuild crates.
 pub(crate) fn cargo() -> Cmd {
     let mut cargo = cmd("cargo");
     for (name, _) in std::env::vars_os() {
@@ -69,6 +72,7 @@ pub(crate) fn cargo() -> Cmd {
             cargo.command.env_remove(name);
         }
     }
+
     cargo
 }
 
@@ -135,6 +139,7 @@ impl Cmd {
     pub(crate) fn line(&self) -> String {
         let words: Vec<String> = self.printed_words.iter().map(|word| shell_quote(word)).collect();
         let relative_folder = self.folder.strip_prefix(places::root()).unwrap_or(&self.folder);
+
         if relative_folder.as_os_str().is_empty() {
             words.join(" ")
         } else {
@@ -160,6 +165,7 @@ impl Cmd {
         if OUTPUT_TO_STDERR.load(Ordering::Relaxed) {
             self.command.stdout(io::stderr());
         }
+
         self.execute()
     }
 
@@ -171,22 +177,24 @@ impl Cmd {
     /// Runs the program silently and returns its standard output.
     pub(crate) fn read(mut self) -> Result<String, Failure> {
         let output = self.output()?;
-        if output.status.success() {
-            Ok(String::from_utf8_lossy(&output.stdout).into_owned())
-        } else {
+        if !output.status.success() {
             print_error(&String::from_utf8_lossy(&output.stderr));
-            Err(Failure::Program { command: self.line() })
+            return Err(Failure::Program { command: self.line() });
         }
+
+        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
     /// Runs the program and returns its standard output; its errors go to the terminal.
     pub(crate) fn read_messages(mut self) -> Result<String, Failure> {
         print_line(&format!("  $ {}", self.line()));
-        let output = self.command.stdin(Stdio::null()).stderr(Stdio::inherit()).output();
-        let output = output.map_err(|source| self.start_failure(source))?;
+
+        self.command.stderr(Stdio::inherit());
+        let output = self.output()?;
         if !output.status.success() {
             return Err(Failure::Program { command: self.line() });
         }
+
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     }
 
@@ -197,11 +205,15 @@ impl Cmd {
 
     /// Runs the program silently. Returns its trimmed standard output; `None` on failure.
     pub(crate) fn try_read(mut self) -> Option<String> {
-        let output = self.output().ok().filter(|output| output.status.success())?;
+        let output = self.output().ok()?;
+        if !output.status.success() {
+            return None;
+        }
+
         Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())
     }
 
-    /// Runs the program silently. Returns its status and output.
+    /// Runs the program without input. Returns its status and the captured output.
     fn output(&mut self) -> Result<Output, Failure> {
         self.command.stdin(Stdio::null()).output().map_err(|source| self.start_failure(source))
     }
@@ -216,9 +228,10 @@ impl Cmd {
     }
 }
 
+/// Quotes `word` for a POSIX shell, unless it is safe as it is.
 fn shell_quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:,@+%*".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
+    let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "-_=./:,@+%*".contains(c));
+    if is_plain && !word.is_empty() {
         word.to_owned()
     } else {
         format!("'{}'", word.replace('\'', r"'\''"))

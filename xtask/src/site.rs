@@ -15,13 +15,16 @@ pub(crate) fn site(arguments: &[String]) -> Result<(), Failure> {
     if !arguments.is_empty() {
         return Err(Failure::Usage("cargo xtask site takes no arguments".to_owned()));
     }
+
     let mdbook = find_or_install_mdbook()?;
     javascript::install("site")?;
-    // The reference of the command line is the help of the program.
+
+    // The command-line reference is generated from the help of `covey`, so the program is needed.
     if std::env::var_os("COVEY_BIN").is_none() {
         packages::ensure(packages::COMPILER)?;
         cargo().words("build --workspace --bin covey --bin covey-guard").run()?;
     }
+
     javascript::js("node")?.arg("site/build.mjs").env("MDBOOK", mdbook).run()
 }
 
@@ -38,14 +41,18 @@ fn find_or_install_mdbook() -> Result<PathBuf, Failure> {
     if installed.starts_with(&format!("mdbook v{MDBOOK_VERSION}.")) {
         return Ok("mdbook".into());
     }
+
     let folder = places::target().join(format!("mdbook-{MDBOOK_VERSION}"));
     let program = folder.join("bin/mdbook");
     if program.exists() {
         return Ok(program);
     }
+
     let install = if cmd("micromamba").arg("--version").succeeds() {
-        let create = cmd("micromamba").words("create --yes --quiet --channel conda-forge --prefix");
-        create.arg(&folder).arg(format!("mdbook={MDBOOK_VERSION}"))
+        cmd("micromamba")
+            .words("create --yes --quiet --channel conda-forge --prefix")
+            .arg(&folder)
+            .arg(format!("mdbook={MDBOOK_VERSION}"))
     } else {
         cargo()
             .words("install --locked --root")
@@ -53,5 +60,6 @@ fn find_or_install_mdbook() -> Result<PathBuf, Failure> {
             .arg(format!("mdbook@^{MDBOOK_VERSION}"))
     };
     install.run()?;
+
     Ok(program)
 }

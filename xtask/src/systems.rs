@@ -1,4 +1,7 @@
 //! Tests of other systems on x86-64 Linux: Windows under Wine, and ARM64 Linux under qemu.
+//!
+//! The stage `systems` of `cargo xtask test` uses this module to run unit tests in the emulators,
+//! and to give cluster tests the programs that were built for those systems.
 
 use std::{path::PathBuf, process::Command};
 
@@ -32,6 +35,7 @@ const QEMU_EXCEPTIONS: &[(&str, &str)] = &[
 /// Emulators, and the programs for them.
 #[derive(Debug)]
 pub(crate) struct Emulators {
+    /// Wine prefix: the folder with the emulated installation of Windows.
     prefix: Prefix,
     /// Folder of Python for Windows.
     python: PathBuf,
@@ -44,23 +48,31 @@ impl Emulators {
         for target in [Target::Windows, Target::LinuxArm64] {
             target.cargo()?.words("build --bins").words(PACKAGES).run()?;
         }
+
         Ok(emulators)
     }
 
     /// Sets the variables by which a cluster test finds the prefix and the programs.
     pub(crate) fn pass_to(&self, test: &mut Command) {
-        let program = |target: Target| places::target().join(target.triple()).join("debug/covey");
         let wine = self.prefix.wine().into_command();
-        test.envs(wine.get_envs().filter_map(|(name, value)| Some((name, value?))))
-            .env("WINEPATH", format!("Z:{}", self.python.display()).replace('/', "\\"))
-            .env("COVEY_WINDOWS", program(Target::Windows).with_extension("exe"))
-            .env("COVEY_ARM64", program(Target::LinuxArm64));
+        for (name, value) in wine.get_envs() {
+            if let Some(value) = value {
+                test.env(name, value);
+            }
+        }
+
+        // Wine shows the root of the file system as the drive `Z:`.
+        test.env("WINEPATH", format!("Z:{}", self.python.display()).replace('/', "\\"))
+            .env("COVEY_WINDOWS", covey_for(Target::Windows).with_extension("exe"))
+            .env("COVEY_ARM64", covey_for(Target::LinuxArm64));
     }
 
     /// Returns the unit tests of the crates that touch the system, in both emulators.
     pub(crate) fn unit_tests(&self) -> Result<[Job; 2], Failure> {
-        let windows = self.prefix.apply(Target::Windows.cargo()?);
-        let windows = windows.env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
+        let windows = self
+            .prefix
+            .apply(Target::Windows.cargo()?)
+            .env("CARGO_TARGET_X86_64_PC_WINDOWS_GNU_RUNNER", "wine");
         let runner = "CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_RUNNER";
         let arm64 = Target::LinuxArm64.cargo()?.env(runner, "tests/cluster/systems/arm64.sh");
 
@@ -71,10 +83,24 @@ impl Emulators {
     }
 }
 
+/// Returns the path of the debug build of `covey` for `target`, without an extension.
+fn covey_for(target: Target) -> PathBuf {
+    places::target().join(target.triple()).join("debug/covey")
+}
+
+/// Returns the command that runs the unit tests, skipping the `exceptions`.
 fn all_tests_but(cargo: Cmd, exceptions: &[(&str, &str)]) -> Cmd {
-    let call = cargo.words("test --lib --no-fail-fast").words(TESTED_PACKAGES);
-    let call = call.env("COVEY_SEED_SECONDS", "1").env("COVEY_ROUNDS", "1").arg("--");
-    exceptions.iter().fold(call, |call, (test, _reason)| call.arg("--skip").arg(test))
+    let mut call = cargo
+        .words("test --lib --no-fail-fast")
+        .words(TESTED_PACKAGES)
+        .env("COVEY_SEED_SECONDS", "1")
+        .env("COVEY_ROUNDS", "1")
+        .arg("--");
+    for (test, _reason) in exceptions {
+        call = call.arg("--skip").arg(test);
+    }
+
+    call
 }
 
 /// Returns the folder of Python for Windows, which comes from conda-forge.
@@ -83,6 +109,7 @@ fn install_python() -> Result<PathBuf, Failure> {
     if folder.join("python.exe").exists() {
         return Ok(folder);
     }
+
     if !cmd("micromamba").arg("--version").succeeds() {
         return Err(Failure::Missing(format!(
             "the tests need Python for Windows; install `micromamba`, or unpack Python into {}, \
@@ -90,7 +117,11 @@ fn install_python() -> Result<PathBuf, Failure> {
             folder.display()
         )));
     }
-    let install = cmd("micromamba").words("create --yes --quiet --channel conda-forge");
-    install.words("--platform win-64 python=3.12 --prefix").arg(&folder).run()?;
+
+    cmd("micromamba")
+        .words("create --yes --quiet --channel conda-forge")
+        .words("--platform win-64 python=3.12 --prefix")
+        .arg(&folder)
+        .run()?;
     Ok(folder)
 }

@@ -80,11 +80,17 @@ pub(crate) fn test(arguments: &[String]) -> Result<(), Failure> {
 }
 
 fn parse_arguments(arguments: &[String]) -> Result<Check<'_>, Failure> {
+    let (depth, rest) = match arguments {
+        [first, rest @ ..] if first == "quick" => (Depth::Quick, rest),
+        [first, rest @ ..] if first == "deep" => (Depth::Deep, rest),
+        rest => (Depth::Standard, rest),
+    };
+
     let all = [STANDARD, DEEP].concat();
-    let (task, depth, default_stages, rest) = match arguments {
-        [first, rest @ ..] if first == "quick" => ("test quick", Depth::Quick, QUICK, rest),
-        [first, rest @ ..] if first == "deep" => ("test deep", Depth::Deep, &*all, rest),
-        rest => ("test", Depth::Standard, STANDARD, rest),
+    let (task, default_stages) = match depth {
+        Depth::Quick => ("test quick", QUICK),
+        Depth::Standard => ("test", STANDARD),
+        Depth::Deep => ("test deep", all.as_slice()),
     };
 
     let (names, filters) = check::split_filters(rest);
@@ -92,6 +98,7 @@ fn parse_arguments(arguments: &[String]) -> Result<Check<'_>, Failure> {
         [] => default_stages.to_vec(),
         names => check::select(&all, names, USAGE)?,
     };
+
     Ok(Check { task, depth, stages, filters })
 }
 
@@ -102,6 +109,7 @@ fn build() -> Result<&'static Binaries, Failure> {
     if let Some(binaries) = BINARIES.get() {
         return Ok(binaries);
     }
+
     run::build_panel()?;
     let binaries = Binaries::build(workspace::command("build").words("--bins --tests"))?;
     Ok(BINARIES.get_or_init(|| binaries))
@@ -119,22 +127,25 @@ fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
         // off only for thousands of seeds.
         Depth::Deep => &Binaries::build(call.env("CARGO_PROFILE_TEST_OPT_LEVEL", "1"))?,
     };
+
     binaries.tests(folders, Load::Background)
 }
 
 fn logic(depth: Depth) -> Result<Vec<Job>, Failure> {
     let folders = ["xtask", "node-core/types", "node-core/cluster-logic", "node-core/node-logic"];
-    plan::LOGIC.apply(pure_tests(depth, &folders)?, depth)
+    let jobs = pure_tests(depth, &folders)?;
+    plan::LOGIC.apply(jobs, depth)
 }
 
 fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs = plan::SIMULATION
-        .apply(pure_tests(depth, &["tests/simulator", "tests/history-checker"])?, depth)?;
+    let jobs = pure_tests(depth, &["tests/simulator", "tests/history-checker"])?;
+    let mut jobs = plan::SIMULATION.apply(jobs, depth)?;
 
     if depth == Depth::Deep {
         let scale = cmd(&places::program("covey-scale").to_string_lossy()).arg("30x300");
         jobs.push(Job::new("benchmark_of_thirty_nodes", scale, Load::Background));
     }
+
     Ok(jobs)
 }
 
@@ -152,15 +163,17 @@ fn node(depth: Depth) -> Result<Vec<Job>, Failure> {
     if workspace::require_linux().is_ok() {
         folders.push("tests/bench");
     }
-    plan::NODE.apply(build()?.tests(&folders, plan::NODE_LOAD)?, depth)
+
+    let jobs = build()?.tests(&folders, plan::NODE_LOAD)?;
+    plan::NODE.apply(jobs, depth)
 }
 
 fn command_line(_: Depth) -> Result<Vec<Job>, Failure> {
     build()?.tests(&["node-core/cli"], plan::NODE_LOAD)
 }
 
-/// Arguments of `unshare` that make any user the root of new namespaces, with a `/run` in which `ip`
-/// can register the hosts of a test.
+/// Arguments of `unshare` that make any user the root of new namespaces, with a `/run` in which
+/// `ip` can register the hosts of a test.
 const USER_NAMESPACE: &[&str] = &[
     "--map-root-user",
     "--mount",
@@ -191,6 +204,7 @@ fn cluster(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
             job.wrap("unshare", USER_NAMESPACE);
         }
     }
+
     Ok(jobs)
 }
 
@@ -199,6 +213,7 @@ fn cluster_as_root(stage: &str, depth: Depth) -> Result<Vec<Job>, Failure> {
     if !packages::is_root() {
         return Err(Failure::Unsupported("this user is not root".to_owned()));
     }
+
     cluster(stage, depth)
 }
 
@@ -211,6 +226,7 @@ fn panel_units(_: Depth) -> Result<Vec<Job>, Failure> {
 /// File in `tests/panel` that needs a display.
 const WINDOW_TEST: &str = "window.test.mjs";
 
+/// Lists the browser tests: one job for each script in `tests/panel`.
 fn panel(depth: Depth) -> Result<Vec<Job>, Failure> {
     build()?;
     javascript::install("tests/panel")?;
@@ -219,17 +235,23 @@ fn panel(depth: Depth) -> Result<Vec<Job>, Failure> {
     let mut jobs = Vec::new();
     for script in files::below(&folder, ".test.mjs")? {
         let name = script.strip_prefix(&folder).unwrap_or(&script);
-        if name.ends_with(WINDOW_TEST) || (name.starts_with("deep") && depth != Depth::Deep) {
+        let needs_display = name.ends_with(WINDOW_TEST);
+        let is_too_deep = name.starts_with("deep") && depth != Depth::Deep;
+        if needs_display || is_too_deep {
             continue;
         }
 
-        let call = javascript::js("node")?.arg("--test").arg(&script);
-        let call = call.env("COVEY_BIN", places::program("covey"));
+        let call = javascript::js("node")?
+            .arg("--test")
+            .arg(&script)
+            .env("COVEY_BIN", places::program("covey"));
         jobs.push(Job::new(&name.to_string_lossy(), call, Load::ONE_CORE));
     }
+
     Ok(jobs)
 }
 
+/// Lists the unit tests of the app, and the test that drives it on a virtual display.
 fn window(_: Depth) -> Result<Vec<Job>, Failure> {
     workspace::require_linux()?;
     let mut jobs = build()?.tests(&["src-tauri"], plan::NODE_LOAD)?;
@@ -244,6 +266,7 @@ fn window(_: Depth) -> Result<Vec<Job>, Failure> {
     Ok(jobs)
 }
 
+/// Lists the tests that need a current Compose and Traefik, and passes both programs to them.
 fn compose(depth: Depth) -> Result<Vec<Job>, Failure> {
     let mut jobs = cluster_as_root("compose", depth)?;
 
@@ -253,11 +276,13 @@ fn compose(depth: Depth) -> Result<Vec<Job>, Failure> {
         let Some(program) = packages::from_conda_forge(name, version) else {
             return Err(Failure::Unsupported(format!("no micromamba that installs {name}")));
         };
+
         let program = program.into_command();
         for job in &mut jobs {
             job.command.env(variable, program.get_program());
         }
     }
+
     Ok(jobs)
 }
 
@@ -265,6 +290,7 @@ fn models(depth: Depth) -> Result<Vec<Job>, Failure> {
     if !cmd("micromamba").arg("--version").succeeds() {
         return Err(Failure::Unsupported("micromamba not installed".to_owned()));
     }
+
     cluster_as_root("models", depth)
 }
 
@@ -275,13 +301,18 @@ fn other_systems(depth: Depth) -> Result<Vec<Job>, Failure> {
     for job in &mut jobs {
         emulators.pass_to(&mut job.command);
     }
+
     jobs.extend(emulators.unit_tests()?);
     Ok(jobs)
 }
 
+/// Lints the CI workflows with actionlint.
 fn workflows(_: Depth) -> Result<(), Failure> {
-    let installed = cmd("actionlint").arg("--version").succeeds().then(|| cmd("actionlint"));
-    match installed.or_else(|| packages::from_conda_forge("actionlint", "1.7")) {
+    if cmd("actionlint").arg("--version").succeeds() {
+        return cmd("actionlint").run();
+    }
+
+    match packages::from_conda_forge("actionlint", "1.7") {
         Some(actionlint) => actionlint.run(),
         None => Err(Failure::Unsupported("neither actionlint nor micromamba installed".to_owned())),
     }
@@ -294,6 +325,7 @@ fn two_versions(depth: Depth) -> Result<Vec<Job>, Failure> {
     for job in &mut jobs {
         job.command.env("COVEY_NEXT", &next_program);
     }
+
     Ok(jobs)
 }
 

@@ -23,11 +23,12 @@ use crate::{
 
 /// Checks every file of the tree.
 pub(crate) fn tidy() -> Result<(), Failure> {
-    let mut lines = Vec::new();
-    let mut contents = BTreeMap::new();
     let tracked = files::tracked()?;
     let page = read(&places::root().join(code_map::PAGE))?;
-    lines.extend(code_map::findings(&page, &tracked));
+    let mut lines = code_map::findings(&page, &tracked);
+
+    // These rules look at one file at a time.
+    let mut contents = BTreeMap::new();
     for path in tracked.iter().filter(|path| text::is_source(path)) {
         let content = read(&places::root().join(path))?;
         lines.extend(text::findings(path, &content));
@@ -36,10 +37,13 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         lines.extend(spawns::findings(path, &content));
         contents.insert(path.clone(), content);
     }
+
+    // These rules compare files with each other.
     lines.extend(documents::findings(&tracked, &contents));
     lines.extend(docs_index::findings(&contents));
     lines.extend(cycles::findings(&contents));
     lines.extend(labels::findings(&contents));
+
     print_line(&format!("  {} files read", contents.len()));
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "tidy", lines }) }
 }

@@ -1,4 +1,7 @@
 //! Build of a simulated next version: a copy of the tree with typical additions of a release.
+//!
+//! The stage `versions` runs this build and the current one in the same cluster. That tests whether
+//! a cluster keeps working while its computers are upgraded one at a time.
 
 use std::{fs, path::PathBuf};
 
@@ -30,7 +33,7 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         "        self.out.event(EventKind::TideTurned { metres: 7 });
         self.out.event(EventKind::NodeStarted {",
     ),
-    // New last field of a specification, shown with the capabilities. The brace keeps the field last.
+    // New field of a specification, shown with the capabilities. The brace keeps the field last.
     (
         "node-core/types/src/agent/spec.rs",
         "    pub mcp: Option<McpOptions>,\n}",
@@ -86,37 +89,51 @@ pub(crate) fn build_next() -> Result<PathBuf, Failure> {
     let root = places::root();
     let target = places::target();
     let copy = target.join("versions");
+
     for file in files::tracked()? {
         let from = root.join(&file);
         let to = copy.join(&file);
-        let bytes = if ADDITIONS.iter().any(|(patched_file, ..)| *patched_file == file) {
+        let is_patched = ADDITIONS.iter().any(|(patched_file, ..)| *patched_file == file);
+        let bytes = if is_patched {
             with_additions(&file, read(&from)?)?.into_bytes()
         } else {
             fs::read(&from).map_err(|source| io_failure(&from, source))?
         };
+
         // Unchanged files keep their time, so they are not compiled again.
-        if fs::read(&to).ok().as_ref() != Some(&bytes) {
+        let is_unchanged = fs::read(&to).is_ok_and(|existing| existing == bytes);
+        if !is_unchanged {
             let folder = to.parent().unwrap_or(&copy);
             fs::create_dir_all(folder).map_err(|source| io_failure(folder, source))?;
             fs::write(&to, bytes).map_err(|source| io_failure(&to, source))?;
         }
     }
+
     // `--examples` selects the features that the tests use, so no dependency is compiled again.
-    let build = cargo().words("build --workspace --bin covey-next --examples --offline");
-    build.folder(copy).env("CARGO_TARGET_DIR", &target).env("CARGO_INCREMENTAL", "0").run()?;
+    cargo()
+        .words("build --workspace --bin covey-next --examples --offline")
+        .folder(copy)
+        .env("CARGO_TARGET_DIR", &target)
+        .env("CARGO_INCREMENTAL", "0")
+        .run()?;
+
     Ok(target.join("debug/covey-next"))
 }
 
+/// Applies the additions for `file` to its `text`. Fails if an anchor is missing or ambiguous.
 fn with_additions(file: &str, mut text: String) -> Result<String, Failure> {
-    for (_, anchor, replacement) in
-        ADDITIONS.iter().filter(|(patched_file, ..)| *patched_file == file)
-    {
+    for (patched_file, anchor, replacement) in ADDITIONS {
+        if patched_file != file {
+            continue;
+        }
+
         if text.matches(anchor).count() != 1 {
             let lines = vec![format!("{file} has {anchor:?} not once")];
             return Err(Failure::Findings { check: "additions to the next version", lines });
         }
         text = text.replace(anchor, replacement);
     }
+
     Ok(text)
 }
 

@@ -1,4 +1,7 @@
 //! Wine, in which Linux runs the programs for Windows.
+//!
+//! A *prefix* is a folder with one emulated installation of Windows: its drive `C:` and its
+//! registry. The tests of other systems and of the installer each keep a prefix of their own.
 
 use std::{
     fs,
@@ -49,12 +52,16 @@ impl Prefix {
     pub(crate) fn prepare(name: &str) -> Result<Self, Failure> {
         packages::ensure(&["wine", "wine64", "gcc-mingw-w64-x86-64-posix"])?;
         let prefix = Self(places::target().join("wine").join(name));
-        let stamp = prefix.0.join("recipe");
+
+        // The prefix is set up again whenever the libraries or the settings have changed.
+        let stamp = prefix.path().join("recipe");
         let recipe = format!("{LIBRARIES:?}{SETTINGS:?}");
-        if !fs::read_to_string(&stamp).is_ok_and(|text| text == recipe) {
+        let is_up_to_date = fs::read_to_string(&stamp).is_ok_and(|text| text == recipe);
+        if !is_up_to_date {
             prefix.create()?;
             fs::write(&stamp, recipe).map_err(|source| io_failure(&stamp, source))?;
         }
+
         prefix.stop();
         Ok(prefix)
     }
@@ -80,23 +87,33 @@ impl Prefix {
     /// Kills the processes of the prefix, and waits for the end of its server.
     pub(crate) fn stop(&self) {
         for option in ["--kill", "--wait"] {
-            let _has_run = self.apply(cmd("wineserver")).arg(option).succeeds();
+            // The command fails if no server is running, which is fine.
+            self.apply(cmd("wineserver")).arg(option).succeeds();
         }
     }
 
+    /// Initialises the prefix, and installs the settings and the replacement libraries.
     fn create(&self) -> Result<(), Failure> {
-        fs::create_dir_all(&self.0).map_err(|source| io_failure(&self.0, source))?;
+        let folder = self.path();
+        fs::create_dir_all(folder).map_err(|source| io_failure(folder, source))?;
         self.wine().words("wineboot --init").run()?;
+
         for (key, name, text) in SETTINGS {
             self.wine().args(&["reg", "add", key, "/f", "/v", name, "/d", text]).run()?;
         }
+
         for (name, code) in LIBRARIES {
-            let file = self.0.join(format!("{name}.c"));
+            let file = folder.join(format!("{name}.c"));
             fs::write(&file, code).map_err(|source| io_failure(&file, source))?;
-            let library = self.0.join(format!("drive_c/windows/system32/{name}.dll"));
-            let compiler = cmd("x86_64-w64-mingw32-gcc").words("-shared -o");
-            compiler.args(&[library, file]).arg("-ladvapi32").run()?;
+
+            let library = folder.join(format!("drive_c/windows/system32/{name}.dll"));
+            cmd("x86_64-w64-mingw32-gcc")
+                .words("-shared -o")
+                .args(&[library, file])
+                .arg("-ladvapi32")
+                .run()?;
         }
+
         Ok(())
     }
 }

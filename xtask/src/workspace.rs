@@ -17,13 +17,15 @@ pub(crate) fn command(subcommand: &str) -> Cmd {
     if !packages::missing(packages::WINDOW).is_empty() {
         call = call.words("--exclude covey-desktop");
     }
+
     call
 }
 
-/// Skips a stage on other systems than Linux.
+/// Fails with `Failure::Unsupported` unless this is Linux, which makes a check skip the stage.
 pub(crate) fn require_linux() -> Result<(), Failure> {
     if cfg!(target_os = "linux") {
         return Ok(());
     }
+
     Err(Failure::Unsupported("this is not Linux".to_owned()))
 }

@@ -1,4 +1,7 @@
 //! Static `covey` for Linux, as an archive and as the Debian package `covey-headless`.
+//!
+//! Both are made from one staged file tree. The archive holds its `usr` folder, to be unpacked into
+//! `/usr/local`; the Debian package adds a systemd unit and the maintainer scripts.
 
 use std::{
     env::consts::ARCH,
@@ -40,11 +43,19 @@ pub(crate) enum Architecture {
 }
 
 impl Architecture {
-    /// Returns the names in Debian and in `uname -m`.
-    fn names(self) -> (&'static str, &'static str) {
+    /// Returns the name that Debian uses.
+    fn debian_name(self) -> &'static str {
         match self {
-            Self::Amd64 => ("amd64", "x86_64"),
-            Self::Arm64 => ("arm64", "aarch64"),
+            Self::Amd64 => "amd64",
+            Self::Arm64 => "arm64",
+        }
+    }
+
+    /// Returns the name that `uname -m` prints.
+    fn machine(self) -> &'static str {
+        match self {
+            Self::Amd64 => "x86_64",
+            Self::Arm64 => "aarch64",
         }
     }
 }
@@ -52,36 +63,50 @@ impl Architecture {
 /// Builds the programs as they are shipped, and returns their folder.
 pub(super) fn build(architecture: Architecture) -> Result<PathBuf, Failure> {
     packages::ensure(packages::COMPILER)?;
-    let triple = format!("{}-unknown-linux-gnu", architecture.names().1);
+
+    let triple = format!("{}-unknown-linux-gnu", architecture.machine());
     let call = match architecture {
         Architecture::Amd64 => cargo().env("CARGO_ENCODED_RUSTFLAGS", STATIC_FLAG),
         Architecture::Arm64 => Target::LinuxArm64.cargo()?,
     };
-    let call = call.words("build --profile dist --bins -p covey-node").words(cross::PACKAGES);
+
     // With `--target`, the flag does not reach macros, which cannot be static.
-    call.arg("--target").arg(&triple).run()?;
+    call.words("build --profile dist --bins -p covey-node")
+        .words(cross::PACKAGES)
+        .arg("--target")
+        .arg(&triple)
+        .run()?;
+
     Ok(places::target().join(triple).join("dist"))
 }
 
 /// Packs the archive and the Debian package.
 pub(crate) fn pack(packing: &Packing<'_>, architecture: Architecture) -> Result<(), Failure> {
-    let (debian_name, machine) = architecture.names();
+    let machine = architecture.machine();
     let Packing { version, output, .. } = packing;
+
     let staging = files::empty_folder(places::target().join("staging").join(machine))?;
     let root = staging.join("root");
     let prefix = root.join("usr");
     stage_prefix(packing.programs, machine, &staging, &prefix)?;
-    stage_debian(&root, version, debian_name)?;
+    stage_debian(&root, version, architecture.debian_name())?;
 
-    let (gzip, deb_options) =
-        if packing.is_for_check { ("gzip -1", "-Znone") } else { ("gzip -9", "-Zxz") };
     // Without entries for folders, unpacking leaves the modes and links of `/usr/local` unchanged.
     let paths = files::below(&prefix, "")?;
-    let paths: Vec<&Path> =
+    let relative_paths: Vec<&Path> =
         paths.iter().filter_map(|path| path.strip_prefix(&prefix).ok()).collect();
     let archive = output.join(format!("covey-{version}-linux-{machine}.tar.gz"));
-    let tar = cmd("tar").words("--owner=0 --group=0 --numeric-owner -I").arg(gzip);
-    tar.arg("-cf").arg(archive).args(&paths).folder(&prefix).read()?;
+    let gzip = if packing.is_for_check { "gzip -1" } else { "gzip -9" };
+    cmd("tar")
+        .words("--owner=0 --group=0 --numeric-owner -I")
+        .arg(gzip)
+        .arg("-cf")
+        .arg(archive)
+        .args(&relative_paths)
+        .folder(&prefix)
+        .read()?;
+
+    let deb_options = if packing.is_for_check { "-Znone" } else { "-Zxz" };
     cmd("dpkg-deb")
         .args(&["--root-owner-group", deb_options, "--build"])
         .arg(root)
@@ -97,10 +122,15 @@ fn stage_prefix(
     prefix: &Path,
 ) -> Result<(), Failure> {
     for name in PROGRAMS {
-        let call =
-            install("755").arg("--strip").arg(format!("--strip-program={machine}-linux-gnu-strip"));
-        call.arg(programs.join(name)).arg(prefix.join("bin").join(name)).read()?;
+        install("755")
+            .arg("--strip")
+            .arg(format!("--strip-program={machine}-linux-gnu-strip"))
+            .arg(programs.join(name))
+            .arg(prefix.join("bin").join(name))
+            .read()?;
     }
+
+    // The program generates its own help, so a build for another processor needs an emulator.
     let runner = if machine == ARCH {
         "env".to_owned()
     } else {
@@ -108,12 +138,14 @@ fn stage_prefix(
         format!("qemu-{machine}-static")
     };
     help::write(|| cmd(&runner).arg(prefix.join("bin/covey")), staging)?;
+
     let share = prefix.join("share");
     let pages = files::below(&staging.join("man1"), ".1")?;
     install("644").arg("-t").arg(share.join("man/man1")).args(&pages).read()?;
     for (name, place) in HELP_PLACES {
         install("644").arg(staging.join(name)).arg(share.join(place)).read()?;
     }
+
     let documents = share.join("doc/covey-headless");
     let triple = format!("{machine}-unknown-linux-gnu");
     let notices = notices::write(cross::PACKAGES, &triple, staging)?;
@@ -121,6 +153,7 @@ fn stage_prefix(
     for (path, name) in LICENCES {
         install("644").arg(path).arg(documents.join(name)).read()?;
     }
+
     Ok(())
 }
 
@@ -129,14 +162,17 @@ fn stage_debian(root: &Path, version: &str, architecture: &str) -> Result<(), Fa
     let sources = places::root().join("packaging/debian");
     let units = root.join("lib/systemd/system");
     install("644").arg("-t").arg(units).arg(sources.join("covey.service")).read()?;
+
     let scripts = ["postinst", "prerm", "postrm"].map(|name| sources.join(name));
     install("755").arg("-t").arg(root.join("DEBIAN")).args(&scripts).read()?;
+
     let usage = cmd("du").arg("-sk").arg(root).read()?;
     let size_kib = usage.split_whitespace().next().unwrap_or_default();
     let fields = read(&sources.join("control"))?;
     let text = format!(
         "{fields}Version: {version}\nArchitecture: {architecture}\nInstalled-Size: {size_kib}\n"
     );
+
     let path = root.join("DEBIAN/control");
     fs::write(&path, text).map_err(|source| io_failure(&path, source))
 }

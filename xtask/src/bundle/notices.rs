@@ -1,4 +1,7 @@
 //! Licence notices of the crates and npm packages that the programs contain.
+//!
+//! Every package of Covey ships these notices in one file. They are collected from the sources of
+//! the dependencies. `xtask` uses only the standard library, so it searches JSON as plain text.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,69 +39,98 @@ type Sources = BTreeMap<String, PathBuf>;
 pub(super) fn write(packages: &str, triple: &str, folder: &Path) -> Result<PathBuf, Failure> {
     javascript::install("ui")?;
     let panel = npm_packages(&read(&places::root().join("ui/package-lock.json"))?);
+
     let mut titles_by_text = BTreeMap::<String, BTreeSet<String>>::new();
     for (title, source) in crates(packages, triple)?.into_iter().chain(panel) {
         for text in notices(&source)? {
             titles_by_text.entry(text).or_default().insert(format!("{title}\n"));
         }
     }
+
     if triple == Target::Windows.triple() {
         for (title, path) in WINDOWS_NOTICES {
             let text = read(&places::root().join(path))?;
             titles_by_text.entry(text).or_default().insert(format!("{title}\n"));
         }
     }
-    let section = |(text, titles): (String, BTreeSet<String>)| {
-        format!("\n{}\n{}\n{text}\n", "=".repeat(80), String::from_iter(titles))
-    };
-    let sections: String = titles_by_text.into_iter().map(section).collect();
+
+    let separator = "=".repeat(80);
+    let mut content = INTRODUCTION.to_owned();
+    for (text, titles) in titles_by_text {
+        let heading = String::from_iter(titles);
+        content.push_str(&format!("\n{separator}\n{heading}\n{text}\n"));
+    }
+
     let path = folder.join(FILE_NAME);
-    fs::write(&path, format!("{INTRODUCTION}{sections}"))
-        .map_err(|source| io_failure(&path, source))?;
+    fs::write(&path, content).map_err(|source| io_failure(&path, source))?;
     Ok(path)
 }
 
 /// Returns the crates of other projects that `packages` link.
 fn crates(packages: &str, triple: &str) -> Result<Sources, Failure> {
-    let metadata = cargo().words("metadata --locked --format-version 1 --filter-platform");
-    let metadata = metadata.arg(triple).read()?;
+    // The metadata says where the sources are, and the tree says which crates are linked.
+    let metadata = cargo()
+        .words("metadata --locked --format-version 1 --filter-platform")
+        .arg(triple)
+        .read()?;
     let folders: Vec<&str> =
         metadata.split('"').filter_map(|text| text.strip_suffix("/Cargo.toml")).collect();
-    let tree = cargo().words("tree --locked --edges normal,no-proc-macro --prefix none");
-    let tree = tree.words("--format {p}|{l}| --target").arg(triple).words(packages).read()?;
+    let tree = cargo()
+        .words("tree --locked --edges normal,no-proc-macro --prefix none")
+        .words("--format {p}|{l}| --target")
+        .arg(triple)
+        .words(packages)
+        .read()?;
+
     let mut sources = Sources::new();
     for line in tree.lines() {
-        let [package, licence, _] = *line.split('|').collect::<Vec<_>>() else { continue };
+        let fields: Vec<&str> = line.split('|').collect();
+        let [package, licence, _] = fields.as_slice() else { continue };
         // A member of the workspace ends with its path in parentheses.
         if package.ends_with(')') {
             continue;
         }
+
+        // The sources of `serde v1.0.0` are in a folder `serde-1.0.0`.
         let ending = format!("/{}", package.replace(" v", "-"));
-        let folder = folders.iter().find(|folder| folder.ends_with(&ending));
-        let folder = folder.ok_or_else(|| Failure::Missing(format!("{package} has no source")))?;
+        let Some(folder) = folders.iter().find(|folder| folder.ends_with(&ending)) else {
+            return Err(Failure::Missing(format!("{package} has no source")));
+        };
         sources.insert(format!("crate {package} ({licence})"), folder.into());
     }
+
     Ok(sources)
 }
 
 /// Returns the packages of the panel's lock file that are neither tools nor optional.
 fn npm_packages(lock: &str) -> Sources {
-    let package = |entry: &str| {
-        let (name, fields) = entry.split_once('"')?;
-        let field = |key| fields.split(&format!("\"{key}\": \"")).nth(1)?.split('"').next();
-        let licence = field("license").unwrap_or("see the text");
-        let title = format!("npm {name} v{} ({licence})", field("version")?);
-        Some((title, places::root().join("ui/node_modules").join(name)))
-    };
-    // The indentation separates the flags of a package from those of its peers.
-    let has_flag = |entry: &str, flag| entry.contains(&format!("\n      \"{flag}\": true"));
-    lock.split("\"node_modules/")
-        .skip(1)
-        .filter(|entry| {
-            !["dev", "devOptional", "optional"].iter().any(|flag| has_flag(entry, flag))
-        })
-        .filter_map(package)
-        .collect()
+    let mut sources = Sources::new();
+    for entry in lock.split("\"node_modules/").skip(1) {
+        if ["dev", "devOptional", "optional"].iter().any(|flag| has_flag(entry, flag)) {
+            continue;
+        }
+
+        let Some((name, fields)) = entry.split_once('"') else { continue };
+        let Some(version) = string_field(fields, "version") else { continue };
+        let licence = string_field(fields, "license").unwrap_or("see the text");
+
+        let folder = places::root().join("ui/node_modules").join(name);
+        sources.insert(format!("npm {name} v{version} ({licence})"), folder);
+    }
+
+    sources
+}
+
+/// Returns `true` if an entry of the lock file sets `flag`.
+fn has_flag(entry: &str, flag: &str) -> bool {
+    // The indentation separates the flags of a package from the flags of its peers.
+    entry.contains(&format!("\n      \"{flag}\": true"))
+}
+
+/// Returns the first string value of `key` in an entry of the lock file.
+fn string_field<'a>(entry: &'a str, key: &str) -> Option<&'a str> {
+    let (_, rest) = entry.split_once(&format!("\"{key}\": \""))?;
+    rest.split('"').next()
 }
 
 /// Returns the notices of a package, with those of the code that it has vendored.
@@ -108,6 +140,7 @@ fn notices(source: &Path) -> Result<Vec<String>, Failure> {
         if !path.strip_prefix(source).is_ok_and(is_notice) {
             continue;
         }
+
         // A hidden folder, such as `.licenses`, is listed in place of its files.
         let paths = if path.is_dir() { files::below(&path, "")? } else { vec![path] };
         for path in paths {
@@ -115,12 +148,14 @@ fn notices(source: &Path) -> Result<Vec<String>, Failure> {
             texts.push(String::from_utf8_lossy(&bytes).trim().replace('\r', ""));
         }
     }
+
     if texts.is_empty() {
         // The crates of libp2p have their notice only at the head of each source file.
         let code = fs::read_to_string(source.join("src/lib.rs")).unwrap_or_default();
         let head = code.split("\n\n").next().filter(|head| head.contains("Copyright"));
         texts.push(head.unwrap_or(NO_NOTICE).to_owned());
     }
+
     Ok(texts)
 }
 

@@ -11,17 +11,22 @@ use crate::{
 
 /// Builds the command line and the app, and returns their folder.
 pub(super) fn build() -> Result<PathBuf, Failure> {
-    let call = Target::Windows.cargo()?;
-    call.words("build --release --workspace --bin covey --bin covey-desktop").run()?;
+    Target::Windows
+        .cargo()?
+        .words("build --release --workspace --bin covey --bin covey-desktop")
+        .run()?;
+
     Ok(places::target().join(Target::Windows.triple()).join("release"))
 }
 
 /// Packs the installer.
 pub(crate) fn pack(packing: &Packing<'_>) -> Result<(), Failure> {
     packages::ensure(&["nsis"])?;
+
     let Packing { programs, version, output, is_for_check } = packing;
     let installer = output.join(format!("covey-{version}-windows-x86_64-setup.exe"));
     notices::write(DESKTOP_PACKAGES, Target::Windows.triple(), programs)?;
+
     cmd("makensis")
         .words("-V2 -WX")
         .arg(if *is_for_check { "-XSetCompress off" } else { "-XSetCompressor /SOLID lzma" })

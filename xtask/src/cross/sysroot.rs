@@ -1,4 +1,7 @@
 //! Standard library of a target: rustup's, or else one built from the sources of the toolchain.
+//!
+//! A sysroot is the folder in which rustc looks for the standard library. Where rustup cannot add a
+//! target, this module builds a sysroot once, and keeps it in cargo's target folder.
 
 use std::{
     fs,
@@ -21,15 +24,19 @@ pub(super) fn ensure(target: Target) -> Result<Option<PathBuf>, Failure> {
     if toolchain.join(&libraries).exists() {
         return Ok(None);
     }
-    let version = cmd("rustc").arg("--version").read()?;
-    let version = version.split(' ').nth(1).unwrap_or_default();
+
+    // An earlier run may have built the library for this version of Rust.
+    let version_line = cmd("rustc").arg("--version").read()?;
+    let version = version_line.split(' ').nth(1).unwrap_or_default();
     let sysroot = places::target().join("sysroot").join(version);
     if sysroot.join(&libraries).exists() {
         return Ok(Some(sysroot));
     }
+
     if cmd("rustup").words("target add").arg(target.triple()).succeeds() {
         return Ok(None);
     }
+
     print_line(&format!("  rustup cannot add {}; building its standard library", target.triple()));
     let sources = copy_sources(target, &toolchain, &sysroot, version)?;
     build(target, &sources, &sysroot.join("build"), &sysroot.join(libraries))?;
@@ -47,6 +54,7 @@ fn copy_sources(
     if copy.exists() {
         return Ok(copy);
     }
+
     let mut original = toolchain.join(SOURCES);
     if !original.exists() {
         if !cmd("micromamba").arg("--version").succeeds() {
@@ -56,18 +64,26 @@ fn copy_sources(
                 target.triple()
             )));
         }
+
         let prefix = sysroot.join("rust-src");
-        let install = cmd("micromamba").words("create --yes --quiet --no-deps");
-        let install = install.words("--channel conda-forge --prefix").arg(&prefix);
-        install.arg(format!("rust-src={version}")).run()?;
+        cmd("micromamba")
+            .words("create --yes --quiet --no-deps")
+            .words("--channel conda-forge --prefix")
+            .arg(&prefix)
+            .arg(format!("rust-src={version}"))
+            .run()?;
         original = prefix.join(SOURCES);
     }
+
     create_whole(&copy, |folder| {
         cmd("cp").arg("-RL").arg(original.join(".")).arg(folder).run()?;
+
+        // Only the dynamic variant of the library needs a linker.
         let manifest = folder.join("std/Cargo.toml");
         let text = read(&manifest)?.replace(r#"["dylib", "rlib"]"#, r#"["rlib"]"#);
         fs::write(&manifest, text).map_err(|source| io_failure(&manifest, source))
     })?;
+
     Ok(copy)
 }
 
@@ -87,10 +103,13 @@ fn build(target: Target, sources: &Path, work: &Path, libraries: &Path) -> Resul
         .arg("--target-dir")
         .arg(work)
         .run()?;
+
     let built = work.join(target.triple()).join("release/deps");
     create_whole(libraries, |folder| {
         let crates = [files::below(&built, ".rlib")?, files::below(&built, ".rmeta")?].concat();
         cmd("cp").args(&crates).arg(folder).read()?;
+
+        // rustc links these two start-up objects into programs for Windows; cargo builds neither.
         if target == Target::Windows {
             for object in ["rsbegin", "rsend"] {
                 cmd("rustc")
@@ -101,6 +120,7 @@ fn build(target: Target, sources: &Path, work: &Path, libraries: &Path) -> Resul
                     .run()?;
             }
         }
+
         Ok(())
     })
 }
@@ -112,6 +132,7 @@ fn create_whole(
 ) -> Result<(), Failure> {
     let partial = folder.with_extension("partial");
     fs::create_dir_all(&partial).map_err(|source| io_failure(&partial, source))?;
+
     fill(&partial)?;
     fs::rename(&partial, folder).map_err(|source| io_failure(folder, source))
 }

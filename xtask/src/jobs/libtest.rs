@@ -1,4 +1,8 @@
 //! The test executables that cargo builds, and the tests in them.
+//!
+//! `cargo test` would run all tests of an executable in one process. This module finds the
+//! executables in cargo's JSON messages and asks each for its tests, so that the runner can start
+//! every test as a `Job` of its own.
 
 use std::{
     path::{Path, PathBuf},
@@ -45,6 +49,7 @@ impl Binaries {
                 return Err(Failure::Findings { check: "tests", lines });
             }
         }
+
         Ok(jobs)
     }
 }
@@ -52,27 +57,26 @@ impl Binaries {
 /// A test binary that cargo reports.
 #[derive(Debug, PartialEq, Eq)]
 struct Binary {
+    /// Name of the cargo target.
     target: String,
     path: PathBuf,
+    /// `Cargo.toml` of the package.
     manifest: PathBuf,
 }
 
 impl Binary {
     /// Parses a JSON message of cargo. Returns `None` unless the message describes a test binary.
     fn from_message(line: &str) -> Option<Self> {
-        let string_field = |key: &str| {
-            let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
-            rest.split_once('"').map(|(value, _)| value.to_owned())
-        };
-        // The first `name` in the message is that of the target, because the package appears only
-        // with its id.
-        let target = string_field("name")?;
         // `features` follows the profile, whose `test` is `true` only for a test binary.
-        line.contains("\"test\":true},\"features\"").then_some(())?;
+        if !line.contains("\"test\":true},\"features\"") {
+            return None;
+        }
+
         Some(Self {
-            target,
-            path: string_field("executable")?.into(),
-            manifest: string_field("manifest_path")?.into(),
+            // The first `name` is the target's, because the package appears only with its id.
+            target: string_field(line, "name")?.to_owned(),
+            path: string_field(line, "executable")?.into(),
+            manifest: string_field(line, "manifest_path")?.into(),
         })
     }
 
@@ -84,14 +88,17 @@ impl Binary {
         if !output.status.success() {
             return Err(Failure::Program { command: format!("{} --list", self.path.display()) });
         }
-        let names = String::from_utf8_lossy(&output.stdout);
-        let tests = names.lines().filter_map(|line| line.strip_suffix(": test"));
-        let job = |test: &str| {
+
+        let mut jobs = Vec::new();
+        for line in String::from_utf8_lossy(&output.stdout).lines() {
+            let Some(test) = line.strip_suffix(": test") else { continue };
+
             let mut command = self.command();
             command.args(["--exact", test, "--nocapture"]);
-            Job { name: format!("{}::{test}", self.target), command, load }
-        };
-        Ok(tests.map(job).collect())
+            jobs.push(Job { name: format!("{}::{test}", self.target), command, load });
+        }
+
+        Ok(jobs)
     }
 
     /// Returns a command for the binary, with the working directory and the `CARGO_MANIFEST_DIR`
@@ -102,6 +109,13 @@ impl Binary {
         command.current_dir(folder).env("CARGO_MANIFEST_DIR", folder);
         command
     }
+}
+
+/// Returns the first string value of `key` in a line of JSON.
+fn string_field<'a>(line: &'a str, key: &str) -> Option<&'a str> {
+    let (_, rest) = line.split_once(&format!("\"{key}\":\""))?;
+    let (value, _) = rest.split_once('"')?;
+    Some(value)
 }
 
 #[cfg(test)]

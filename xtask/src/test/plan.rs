@@ -194,8 +194,9 @@ impl Plan {
     ///
     /// Rows that match no test, as after a rename.
     pub(super) fn apply(&self, mut jobs: Vec<Job>, depth: Depth) -> Result<Vec<Job>, Failure> {
+        let load_texts = self.loads.iter().map(|(text, _)| text);
         let mut lines = Vec::new();
-        for text in self.deep.iter().chain(self.loads.iter().map(|(text, _)| text)) {
+        for text in self.deep.iter().chain(load_texts) {
             if !jobs.iter().any(|job| job.name.contains(text)) {
                 lines.push(format!("no test matches {text}"));
             }
@@ -208,20 +209,28 @@ impl Plan {
             jobs.retain(|job| !matches_any(job, self.deep));
         }
 
+        // Tests with a row in `loads` come first, in the order of the rows.
         let mut ordered = Vec::new();
         for &(text, load) in self.loads {
-            let matching = jobs.extract_if(.., |job| job.name.contains(text));
-            ordered.extend(matching.map(|job| Job { load, ..job }));
+            for job in jobs.extract_if(.., |job| job.name.contains(text)) {
+                ordered.push(Job { load, ..job });
+            }
         }
         ordered.extend(jobs);
+
         Ok(ordered)
     }
 }
 
 /// Returns the name of the stage that runs a test of `tests/cluster`.
 pub(super) fn cluster_stage(job: &Job) -> &'static str {
-    let row = CLUSTER_STAGES.iter().find(|(_, texts)| matches_any(job, texts));
-    row.map_or("cluster", |(stage, _)| stage)
+    for &(stage, texts) in CLUSTER_STAGES {
+        if matches_any(job, texts) {
+            return stage;
+        }
+    }
+
+    "cluster"
 }
 
 fn matches_any(job: &Job, texts: &[&str]) -> bool {

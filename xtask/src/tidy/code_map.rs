@@ -1,4 +1,7 @@
 //! Compares the code map of the documents with the folders of the tree.
+//!
+//! The code map is an indented list of folders in a code block. Every folder in it must exist, and
+//! it must list every crate and every subfolder of `FULLY_LISTED_FOLDERS`.
 
 use std::collections::BTreeSet;
 
@@ -26,24 +29,33 @@ pub(super) fn findings(page: &str, files: &[String]) -> Vec<String> {
         Ok(map_entries) => map_entries,
         Err(finding) => return vec![finding],
     };
+
     let tree_folders: BTreeSet<&str> = files.iter().flat_map(|file| parent_folders(file)).collect();
-    let stale_findings = map_entries
-        .iter()
-        .filter(|(_, folder)| !tree_folders.contains(folder.as_str()))
-        .map(|(number, folder)| format!("{PAGE}:{number}: {folder} is drawn and does not exist"));
     let map_folders: BTreeSet<&str> =
         map_entries.iter().map(|(_, folder)| folder.as_str()).collect();
-    let missing_findings = tree_folders
-        .iter()
-        .filter(|folder| must_be_in_map(folder, files) && !map_folders.contains(**folder))
-        .map(|folder| format!("{PAGE}: {folder} exists and is not drawn"));
-    stale_findings.chain(missing_findings).collect()
+
+    let mut findings = Vec::new();
+    for (number, folder) in &map_entries {
+        if !tree_folders.contains(folder.as_str()) {
+            findings.push(format!("{PAGE}:{number}: {folder} is drawn and does not exist"));
+        }
+    }
+
+    for folder in tree_folders {
+        if must_be_in_map(folder, files) && !map_folders.contains(folder) {
+            findings.push(format!("{PAGE}: {folder} exists and is not drawn"));
+        }
+    }
+
+    findings
 }
 
 /// Folders in the code map, each with its line number.
 fn folders_of(page: &str) -> Result<Vec<(usize, String)>, String> {
-    let lines = (1..).zip(page.lines()).skip_while(|(_, line)| *line != HEADING);
-    let block: Vec<(usize, &str)> = lines
+    // The map is the first code block below the heading.
+    let block: Vec<(usize, &str)> = (1..)
+        .zip(page.lines())
+        .skip_while(|(_, line)| *line != HEADING)
         .skip_while(|(_, line)| !line.starts_with("```"))
         .skip(1)
         .take_while(|(_, line)| !line.starts_with("```"))
@@ -51,22 +63,26 @@ fn folders_of(page: &str) -> Result<Vec<(usize, String)>, String> {
     if block.is_empty() {
         return Err(format!("{PAGE}: there is no drawing below \"{HEADING}\""));
     }
+
     let mut ancestors: Vec<&str> = Vec::new();
     let mut folders = Vec::new();
     for (number, line) in block {
-        let indent = line.len() - line.trim_start().len();
         let word = line.split_whitespace().next().unwrap_or_default();
         let Some(name) = word.strip_suffix('/').filter(|name| !name.is_empty()) else {
             return Err(format!("{PAGE}:{number}: a line begins with a folder: `name/`"));
         };
+
+        let indent = line.len() - line.trim_start().len();
         let depth = indent / INDENT;
         if !indent.is_multiple_of(INDENT) || depth > ancestors.len() {
             return Err(format!("{PAGE}:{number}: {name} hangs on no folder above it"));
         }
+
         ancestors.truncate(depth);
         ancestors.push(name);
         folders.push((number, ancestors.join("/")));
     }
+
     Ok(folders)
 }
 
@@ -75,13 +91,14 @@ fn parent_folders(file: &str) -> impl Iterator<Item = &str> {
     file.match_indices('/').filter_map(|(end, _)| file.get(..end))
 }
 
-/// Returns `true` for every crate and every direct subfolder of [`FULLY_LISTED_FOLDERS`]. Hidden folders
-/// belong to tools and are exempt.
+/// Returns `true` for every crate and every direct subfolder of [`FULLY_LISTED_FOLDERS`]. Hidden
+/// folders belong to tools and are exempt.
 fn must_be_in_map(folder: &str, files: &[String]) -> bool {
     let (parent, name) = folder.rsplit_once('/').unwrap_or(("", folder));
     if name.starts_with('.') {
         return false;
     }
+
     let manifest = format!("{folder}/Cargo.toml");
     FULLY_LISTED_FOLDERS.contains(&parent) || files.contains(&manifest)
 }

@@ -1,7 +1,7 @@
 //! Dependencies that the crates of `node-core` must not have.
 
-/// Crates by their folders, each with the banned beginnings of names. The rules include the
-/// dependencies of tests.
+/// Folder of each crate, with prefixes of the names that it must not depend on. The rules also
+/// apply to the dependencies of tests.
 const RULES: &[(&str, &[&str])] = &[
     ("os", &["covey-cluster-logic", "covey-node-logic"]),
     ("net", &["covey-database", "covey-raft", "covey-runner", "covey-blobs"]),
@@ -26,6 +26,7 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
             findings.push(format!("{path}:{number}: covey-{folder} must not depend on {name}"));
         }
     }
+
     findings
 }
 

@@ -1,4 +1,7 @@
-//! Import cycles between top-level modules and within [`GROUPS`], and the order of the node's layers.
+//! Finds import cycles, and imports that run against the order of the node's layers.
+//!
+//! Rust allows modules to import each other in a circle, so this check builds the import graph from
+//! the source text: between the top-level modules of each crate, and within each of the [`GROUPS`].
 //!
 //! A module and its own submodules may refer to each other. Tests may import any module.
 
@@ -29,12 +32,12 @@ const LAYERS: [&str; 17] = [
     "fuzz",
 ];
 /// Source folder of `covey-runner`.
-const HOST: &str = "node-core/runner/src/";
+const RUNNER: &str = "node-core/runner/src/";
 /// Top-level modules that consist of several independent modules, by crate. Each is checked for
 /// cycles among its modules.
 const GROUPS: [(&str, &[&str]); 2] = [
     (NODE, &["base", "observe", "serve", "work", "decide", "operations", "endpoints"]),
-    (HOST, &["runtime"]),
+    (RUNNER, &["runtime"]),
 ];
 /// Root files of crates.
 const ROOTS: [&str; 2] = ["lib.rs", "main.rs"];
@@ -57,22 +60,25 @@ struct Import<'f> {
 pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
     let mut findings = Vec::new();
     let folders: BTreeSet<&str> = contents.keys().filter_map(|path| crate_folder(path)).collect();
+
     for folder in &folders {
         let imports = imports_of(folder, &folders, contents);
         if *folder == NODE {
-            findings.extend(imports.iter().filter_map(layer_violation).collect::<BTreeSet<_>>());
-        } else {
-            let cycle = find_cycle(&graph_below(&[], &imports));
-            findings.extend(cycle.map(|cycle| describe_cycle(folder, &cycle)));
+            // The order of the layers also rules out cycles between them.
+            let violations: BTreeSet<String> = imports.iter().filter_map(layer_violation).collect();
+            findings.extend(violations);
+        } else if let Some(cycle) = find_cycle(&graph_below(&[], &imports)) {
+            findings.push(describe_cycle(folder, &cycle));
         }
 
         let Some((_, groups)) = GROUPS.iter().find(|(owner, _)| owner == folder) else { continue };
         for group in *groups {
-            let cycle = find_cycle(&graph_below(&[group], &imports));
-            findings
-                .extend(cycle.map(|cycle| describe_cycle(&format!("{folder}{group}/"), &cycle)));
+            if let Some(cycle) = find_cycle(&graph_below(&[group], &imports)) {
+                findings.push(describe_cycle(&format!("{folder}{group}/"), &cycle));
+            }
         }
     }
+
     findings
 }
 
@@ -90,25 +96,39 @@ fn layer_violation(import: &Import<'_>) -> Option<String> {
     let Import { file, line, .. } = import;
     let from = *import.from.first()?;
     let to = import.to.first()?;
-    let rank = |module: &str| LAYERS.iter().position(|layer| *layer == module);
-    if rank(from).is_none() {
+
+    let Some(from_rank) = layer_rank(from) else {
         return Some(format!("{file}: {from} is no layer: move it into one"));
+    };
+    if layer_rank(to)? <= from_rank {
+        return None;
     }
-    (rank(to) > rank(from)).then(|| format!("{file}:{line}: {from} imports the higher layer {to}"))
+
+    Some(format!("{file}:{line}: {from} imports the higher layer {to}"))
+}
+
+fn layer_rank(module: &str) -> Option<usize> {
+    LAYERS.iter().position(|layer| *layer == module)
 }
 
 /// Returns the imports between the modules directly below the module `parent`.
 fn graph_below<'f>(parent: &[&str], imports: &[Import<'f>]) -> Graph<'f> {
     let mut graph = Graph::new();
     let depth = parent.len();
+
     for Import { from, to, .. } in imports {
         let is_below = from.starts_with(parent) && to.iter().take(depth).eq(parent);
-        if let (true, Some(from), Some(to)) = (is_below, from.get(depth), to.get(depth))
-            && from != to
-        {
-            graph.entry(from).or_default().insert(to.clone());
+        if !is_below {
+            continue;
+        }
+
+        let Some(importer) = from.get(depth) else { continue };
+        let Some(imported) = to.get(depth) else { continue };
+        if importer != imported {
+            graph.entry(importer).or_default().insert(imported.clone());
         }
     }
+
     graph
 }
 
@@ -119,52 +139,75 @@ fn imports_of<'f>(
     contents: &'f BTreeMap<String, String>,
 ) -> Vec<Import<'f>> {
     let exports = exports_of(folder, contents);
+
     let mut crate_imports = Vec::new();
     for (file, text) in contents {
         let Some(module) = file.strip_prefix(folder).and_then(|path| path.strip_suffix(".rs"))
         else {
             continue;
         };
+
+        // The folders are sorted, so the last match is the innermost crate around the file.
         let innermost = folders.iter().rfind(|candidate| file.starts_with(**candidate));
-        if innermost != Some(&folder) || crate_folder(file).is_some() || is_test(module) {
+        let is_in_this_crate = innermost == Some(&folder);
+        let is_root = crate_folder(file).is_some();
+        if !is_in_this_crate || is_root || is_test(module) {
             continue;
         }
+
         let from: Vec<&str> = module.split('/').collect();
         let code = without_tests(text);
         for (line, path) in imports(code).into_iter().chain(paths_in_code(code)) {
             let Some(mut to) = resolve(&from, &path) else { continue };
+            // An item that the root re-exports counts as an import of the module that defines it.
             if let Some(export_path) = to.first().and_then(|item| exports.get(item)) {
                 to.clone_from(export_path);
             }
             crate_imports.push(Import { file, line, from: from.clone(), to });
         }
     }
+
     crate_imports
 }
 
 /// Returns the items that the root of a crate imports from its modules, each with its path.
 fn exports_of(folder: &str, contents: &BTreeMap<String, String>) -> BTreeMap<String, Vec<String>> {
-    let roots = ROOTS.iter().filter_map(|root| contents.get(&format!("{folder}{root}")));
-    let is_module = |name: &String| contents.contains_key(&format!("{folder}{name}.rs"));
-    let export = |(_, path): (usize, String)| {
-        let path = path.trim_start_matches("crate::").trim_start_matches("self::");
-        let parts: Vec<String> = path.split_terminator("::").map(str::to_owned).collect();
-        let item = parts.last().filter(|item| !is_module(item))?.clone();
-        parts.first().is_some_and(is_module).then_some((item, parts))
-    };
-    roots.flat_map(|text| imports(text)).filter_map(export).collect()
+    let is_module = |name: &str| contents.contains_key(&format!("{folder}{name}.rs"));
+
+    let mut exports = BTreeMap::new();
+    for root in ROOTS {
+        let Some(text) = contents.get(&format!("{folder}{root}")) else { continue };
+
+        for (_, path) in imports(text) {
+            let path = path.trim_start_matches("crate::").trim_start_matches("self::");
+            let parts: Vec<String> = path.split_terminator("::").map(str::to_owned).collect();
+            let (Some(first), Some(item)) = (parts.first(), parts.last()) else { continue };
+
+            if is_module(first) && !is_module(item) {
+                exports.insert(item.clone(), parts);
+            }
+        }
+    }
+
+    exports
 }
 
 /// Resolves `path`, as written in the module `from`, to a path below the crate root. Returns `None`
 /// unless `path` begins with `crate` or `super`.
 fn resolve(from: &[&str], path: &str) -> Option<Vec<String>> {
     let parts: Vec<&str> = path.split_terminator("::").collect();
-    let supers = parts.iter().take_while(|part| **part == "super").count();
+
     let (prefix, suffix) = match parts.split_first()? {
         (&"crate", suffix) => ([].as_slice(), suffix),
-        (&"super", _) => (from.get(..from.len().checked_sub(supers)?)?, parts.get(supers..)?),
+        (&"super", _) => {
+            // Each `super` removes one level from the path of the importing module.
+            let supers = parts.iter().take_while(|part| **part == "super").count();
+            let depth = from.len().checked_sub(supers)?;
+            (from.get(..depth)?, parts.get(supers..)?)
+        }
         _ => return None,
     };
+
     Some(prefix.iter().chain(suffix).map(|part| (*part).to_owned()).collect())
 }
 
@@ -183,16 +226,21 @@ fn visit(
     finished: &mut BTreeSet<String>,
 ) -> Option<Vec<String>> {
     if let Some(start) = path.iter().position(|visited| visited == module) {
-        let cycle = path.iter().skip(start).cloned();
-        return Some(cycle.chain([module.to_owned()]).collect());
+        let mut cycle: Vec<String> = path.iter().skip(start).cloned().collect();
+        cycle.push(module.to_owned());
+        return Some(cycle);
     }
     if finished.contains(module) {
         return None;
     }
+
+    // A module without imports cannot be part of a cycle.
+    let imported = graph.get(module)?;
+
     path.push(module.to_owned());
-    let imports = graph.get(module).into_iter().flatten();
-    let cycle = imports.into_iter().find_map(|next| visit(next, graph, path, finished));
+    let cycle = imported.iter().find_map(|next| visit(next, graph, path, finished));
     path.pop();
+
     finished.insert(module.to_owned());
     cycle
 }
@@ -309,7 +357,7 @@ mod tests {
         ];
 
         assert_eq!(
-            findings_in(HOST, &files),
+            findings_in(RUNNER, &files),
             ["node-core/runner/src/runtime/: import cycle instance -> mcp -> instance"]
         );
     }

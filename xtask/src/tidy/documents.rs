@@ -1,5 +1,8 @@
-//! References in the Markdown pages: relative links with their anchors, and Rust files with their
-//! items.
+//! Finds broken references in the Markdown pages.
+//!
+//! A relative link must lead to an existing file, folder or heading. A code span such as
+//! `a/b.rs::item` must name an existing Rust file that contains the item. Code blocks and links to
+//! other sites are not checked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,46 +12,69 @@ pub(super) fn findings(files: &[String], contents: &BTreeMap<String, String>) ->
     let mut out = Vec::new();
     for (path, page) in contents.iter().filter(|(path, _)| path.ends_with(".md")) {
         for (number, line) in prose_lines(page) {
-            let links = link_targets(line);
-            let broken_links =
-                links.iter().filter(|target| !link_resolves(path, target, files, contents));
-            out.extend(
-                broken_links.map(|target| format!("{path}:{number}: {target} leads nowhere")),
-            );
-            let unknown_items =
-                rust_items(line).filter(|(file, item)| !item_exists(file, item, contents));
-            out.extend(unknown_items.map(|(file, item)| {
-                let missing_name = if item.is_empty() { file } else { item };
-                format!("{path}:{number}: {missing_name} is not in the tree")
-            }));
+            for target in link_targets(line) {
+                if !link_resolves(path, &target, files, contents) {
+                    out.push(format!("{path}:{number}: {target} leads nowhere"));
+                }
+            }
+
+            for (file, item) in rust_items(line) {
+                if !item_exists(file, item, contents) {
+                    let missing_name = if item.is_empty() { file } else { item };
+                    out.push(format!("{path}:{number}: {missing_name} is not in the tree"));
+                }
+            }
         }
     }
+
     out
 }
 
 /// Lines of a page outside its code blocks, with their numbers.
-fn prose_lines(page: &str) -> impl Iterator<Item = (usize, &str)> {
+fn prose_lines(page: &str) -> Vec<(usize, &str)> {
+    let mut lines = Vec::new();
     let mut in_block = false;
-    (1..).zip(page.lines()).filter(move |(_, line)| {
-        let is_fence = line.trim_start().starts_with("```");
-        in_block ^= is_fence;
-        !is_fence && !in_block
-    })
+
+    for (number, line) in (1..).zip(page.lines()) {
+        if line.trim_start().starts_with("```") {
+            in_block = !in_block;
+        } else if !in_block {
+            lines.push((number, line));
+        }
+    }
+
+    lines
 }
 
 /// Returns the targets of the links in `line`, ignoring code spans.
 fn link_targets(line: &str) -> Vec<String> {
     let text: String = line.split('`').step_by(2).collect();
-    let inline_links = text.split("](").skip(1).filter_map(|rest| rest.split_once(')'));
-    let link_definition = text.strip_prefix('[').and_then(|rest| rest.split_once("]: "));
-    let targets =
-        inline_links.map(|(target, _)| target).chain(link_definition.map(|(_, target)| target));
+
+    // Inline links have the form `[text](target)`.
+    let mut targets = Vec::new();
+    for rest in text.split("](").skip(1) {
+        if let Some((target, _)) = rest.split_once(')') {
+            targets.push(target);
+        }
+    }
+
+    // A link definition has the form `[label]: target`.
+    if text.starts_with('[')
+        && let Some((_, target)) = text.split_once("]: ")
+    {
+        targets.push(target);
+    }
+
     // A title may follow the target.
-    targets.filter_map(|target| target.split_whitespace().next()).map(str::to_owned).collect()
+    targets
+        .into_iter()
+        .filter_map(|target| target.split_whitespace().next())
+        .map(str::to_owned)
+        .collect()
 }
 
-/// Returns `true` for links to other sites, and for links from `page` to an existing file, folder or
-/// heading.
+/// Returns `true` for links to other sites, and for links from `page` to an existing file, folder
+/// or heading.
 fn link_resolves(
     page: &str,
     target: &str,
@@ -58,17 +84,17 @@ fn link_resolves(
     if target.contains("://") || target.starts_with("mailto:") {
         return true;
     }
+
     let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
     let Some(path) = resolve_path(page, path) else { return false };
-    let is_at_path = |file: &String| {
-        file.strip_prefix(path.as_str())
-            .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
+
     if anchor.is_empty() {
-        return files.iter().any(is_at_path);
+        let as_folder = format!("{path}/");
+        return files.iter().any(|file| *file == path || file.starts_with(&as_folder));
     }
-    let text = contents.get(&path).filter(|_| path.ends_with(".md"));
-    text.is_some_and(|text| anchors(text).contains(anchor))
+
+    let Some(text) = contents.get(&path) else { return false };
+    path.ends_with(".md") && anchors(text).contains(anchor)
 }
 
 /// Path of the link target `path` relative to the root of the tree; the page itself for an empty
@@ -77,6 +103,7 @@ fn resolve_path(page: &str, path: &str) -> Option<String> {
     if path.is_empty() {
         return Some(page.to_owned());
     }
+
     let mut parts: Vec<&str> = page.split('/').collect();
     parts.pop();
     for part in path.split('/') {
@@ -88,6 +115,7 @@ fn resolve_path(page: &str, path: &str) -> Option<String> {
             name => parts.push(name),
         }
     }
+
     Some(parts.join("/"))
 }
 
@@ -95,11 +123,14 @@ fn resolve_path(page: &str, path: &str) -> Option<String> {
 fn anchors(page: &str) -> BTreeSet<String> {
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let mut anchors = BTreeSet::new();
+
     for (_, line) in prose_lines(page) {
         let heading = line.trim_start_matches('#');
-        if heading.len() == line.len() || !heading.starts_with(' ') {
+        let is_heading = line.starts_with('#') && heading.starts_with(' ');
+        if !is_heading {
             continue;
         }
+
         let anchor: String = heading
             .trim()
             .chars()
@@ -107,41 +138,61 @@ fn anchors(page: &str) -> BTreeSet<String> {
             .flat_map(char::to_lowercase)
             .map(|c| if c == ' ' { '-' } else { c })
             .collect();
+
         let count = counts.entry(anchor.clone()).or_default();
         anchors.insert(if *count == 0 { anchor } else { format!("{anchor}-{count}") });
         *count += 1;
     }
+
     anchors
 }
 
 /// Returns the (file, item) pairs in the code spans of `line`, from `a/b.rs::item`. The item is
 /// empty for `a/b.rs`.
-fn rust_items(line: &str) -> impl Iterator<Item = (&str, &str)> {
-    line.split('`').skip(1).step_by(2).filter_map(|code| {
+fn rust_items(line: &str) -> Vec<(&str, &str)> {
+    let code_spans = line.split('`').skip(1).step_by(2);
+
+    let mut items = Vec::new();
+    for code in code_spans {
         let (file, item) = code.split_once("::").unwrap_or((code, ""));
-        file.ends_with(".rs").then_some((file, item))
-    })
+        if file.ends_with(".rs") {
+            items.push((file, item));
+        }
+    }
+
+    items
 }
 
 /// Returns `true` if a file whose path ends with `file` contains the word `item`. The folder `src`
 /// may be left out of `file`.
 fn item_exists(file: &str, item: &str, contents: &BTreeMap<String, String>) -> bool {
-    let ends_with_file = |path: &str| {
-        path.strip_suffix(file).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
-    };
-    let is_named = |path: &str| ends_with_file(path) || ends_with_file(&path.replace("/src/", "/"));
-    contents.iter().any(|(path, text)| is_named(path) && has_word(text, item))
+    contents.iter().any(|(path, text)| {
+        let is_named =
+            ends_with_path(path, file) || ends_with_path(&path.replace("/src/", "/"), file);
+        is_named && has_word(text, item)
+    })
+}
+
+/// Returns `true` if the last whole components of `path` are `ending`.
+fn ends_with_path(path: &str, ending: &str) -> bool {
+    path.strip_suffix(ending).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
 }
 
 /// Returns `true` if `word` is empty, or occurs in `text` outside a longer identifier.
 fn has_word(text: &str, word: &str) -> bool {
-    let is_identifier = |c: char| c.is_alphanumeric() || c == '_';
-    let is_whole = |(start, _): (usize, &str)| {
+    if word.is_empty() {
+        return true;
+    }
+
+    text.match_indices(word).any(|(start, _)| {
         let before = text.get(..start).unwrap_or_default();
         let after = text.get(start + word.len()..).unwrap_or_default();
-        !before.ends_with(is_identifier) && !after.starts_with(is_identifier)
-    };
-    word.is_empty() || text.match_indices(word).any(is_whole)
+        !before.ends_with(is_identifier_char) && !after.starts_with(is_identifier_char)
+    })
+}
+
+fn is_identifier_char(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
 }
 
 #[cfg(test)]

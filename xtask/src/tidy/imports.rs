@@ -1,4 +1,7 @@
 //! Import rules between modules that crate boundaries do not enforce.
+//!
+//! The module also has the small reader of `use` declarations and paths that `cycles` and `spawns`
+//! share. It splits the source text into tokens, and does not parse Rust.
 
 use std::collections::BTreeSet;
 
@@ -39,29 +42,43 @@ const RULES: &[Rule] = &[
 
 /// Violations of the import rules in one file.
 pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
-    let mut out = Vec::new();
-    let rules = RULES.iter().filter(|rule| path.ends_with(".rs") && covers(rule.folder, path));
-    for rule in rules {
-        // A `use` declaration may split a path into groups, so its expanded paths are searched in
-        // addition to the lines of code.
-        let code = (1..)
-            .zip(content.lines())
-            .map(|(number, line)| (number, strip_comment(line).to_owned()));
-        let banned_uses: BTreeSet<(usize, &str)> = code
-            .chain(imports(content))
-            .flat_map(|(number, text)| {
-                let banned = rule.banned.iter().filter(move |name| text.contains(**name));
-                banned.map(move |name| (number, *name))
-            })
-            .collect();
-        let folder = rule.folder;
-        let violations = banned_uses.into_iter();
-        out.extend(
-            violations
-                .map(|(number, name)| format!("{path}:{number}: {folder} does not know {name}")),
-        );
+    if !path.ends_with(".rs") {
+        return Vec::new();
     }
+
+    let mut out = Vec::new();
+    for Rule { folder, banned } in RULES {
+        if !covers(folder, path) {
+            continue;
+        }
+
+        for (number, name) in banned_uses(content, banned) {
+            out.push(format!("{path}:{number}: {folder} does not know {name}"));
+        }
+    }
+
     out
+}
+
+/// Returns each use of a `banned` name in `content`, with its line number.
+fn banned_uses(content: &str, banned: &[&'static str]) -> BTreeSet<(usize, &'static str)> {
+    // A `use` declaration may split a path into groups, so its expanded paths are searched in
+    // addition to the lines of code.
+    let mut texts = imports(content);
+    for (number, line) in (1..).zip(content.lines()) {
+        texts.push((number, strip_comment(line).to_owned()));
+    }
+
+    let mut uses = BTreeSet::new();
+    for (number, text) in texts {
+        for &name in banned {
+            if text.contains(name) {
+                uses.insert((number, name));
+            }
+        }
+    }
+
+    uses
 }
 
 fn strip_comment(line: &str) -> &str {
@@ -72,10 +89,9 @@ fn strip_comment(line: &str) -> &str {
 /// with `::`, so an imported module matches too.
 pub(super) fn imports(content: &str) -> Vec<(usize, String)> {
     let mut out = Vec::new();
-    let mut words = (1..).zip(content.lines()).flat_map(|(number, line)| {
-        tokenize(strip_comment(line)).into_iter().map(move |word| (number, word))
-    });
+    let mut words = numbered_tokens(content).into_iter();
     let mut previous_word = ";";
+
     while let Some((_, word)) = words.next() {
         // The `use<…>` bound of a type is no declaration; it never stands at the start of an item.
         let starts_item = matches!(previous_word, ";" | "{" | "}" | "]" | ")" | "pub");
@@ -86,17 +102,15 @@ pub(super) fn imports(content: &str) -> Vec<(usize, String)> {
             previous_word = word;
         }
     }
+
     out
 }
 
 /// Returns every path in the code that contains `::`, with its line number. For a group of imports,
 /// only the prefix before the brace is returned.
 pub(super) fn paths_in_code(content: &str) -> Vec<(usize, String)> {
-    let lines = (1..).zip(content.lines());
-    let words = lines.flat_map(|(number, line)| {
-        tokenize(strip_comment(line)).into_iter().map(move |word| (number, word))
-    });
-    words
+    numbered_tokens(content)
+        .into_iter()
         .filter(|(_, word)| word.contains("::"))
         .map(|(number, word)| (number, word.to_owned()))
         .collect()
@@ -112,18 +126,40 @@ pub(super) fn is_test(path: &str) -> bool {
     path.split(['/', '.']).any(|part| part == "tests")
 }
 
-/// Splits a line into paths, colons included, and single characters.
-fn tokenize(mut line: &str) -> Vec<&str> {
-    let is_path = |c: char| c.is_alphanumeric() || matches!(c, '_' | ':' | '*' | '#');
-    let mut words = Vec::new();
-    while let Some(first) = line.trim_start().chars().next() {
-        line = line.trim_start();
-        let end = if is_path(first) { line.find(|c| !is_path(c)) } else { Some(first.len_utf8()) };
-        let (word, rest) = line.split_at(end.unwrap_or(line.len()));
-        words.push(word);
-        line = rest;
+/// Returns the tokens of a file outside its comments, each with its line number.
+fn numbered_tokens(content: &str) -> Vec<(usize, &str)> {
+    let mut tokens = Vec::new();
+    for (number, line) in (1..).zip(content.lines()) {
+        for word in tokenize(strip_comment(line)) {
+            tokens.push((number, word));
+        }
     }
+
+    tokens
+}
+
+/// Splits a line into paths, colons included, and single characters.
+fn tokenize(line: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    let mut rest = line.trim_start();
+
+    while let Some(first) = rest.chars().next() {
+        let length = if is_path_char(first) {
+            rest.find(|c| !is_path_char(c)).unwrap_or(rest.len())
+        } else {
+            first.len_utf8()
+        };
+
+        let (word, after) = rest.split_at(length);
+        words.push(word);
+        rest = after.trim_start();
+    }
+
     words
+}
+
+fn is_path_char(c: char) -> bool {
+    c.is_alphanumeric() || matches!(c, '_' | ':' | '*' | '#')
 }
 
 /// Expands one `use` tree into `out`, with `prefix` before each path. Returns the token that ended
@@ -135,14 +171,19 @@ fn expand_use_tree<'c>(
 ) -> &'c str {
     let mut path = prefix.to_owned();
     let mut is_group = false;
+
     while let Some((number, word)) = words.next() {
         match word {
             "{" => {
                 is_group = true;
+                // Expand the members of the group up to its closing brace.
                 while expand_use_tree(&path, words, out) == "," {}
             }
             "," | "}" | ";" => return word,
-            "as" => drop(words.next()),
+            "as" => {
+                // Skip the alias, which is not part of the path.
+                words.next();
+            }
             part if !is_group => {
                 path.push_str(part);
                 if !part.ends_with("::") {
@@ -152,6 +193,7 @@ fn expand_use_tree<'c>(
             _ => {}
         }
     }
+
     ";"
 }
 

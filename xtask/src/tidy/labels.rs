@@ -1,32 +1,53 @@
 //! Checks that each invariant label that opens a doc comment is defined in the head of a module.
+//!
+//! A module states its invariants in its head, each under a label such as `S1`. Code and tests in
+//! that module and its submodules cite the label at the start of a doc comment.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Doc comments that open with a label that neither the file nor a module above it defines.
 pub(super) fn findings(contents: &BTreeMap<String, String>) -> Vec<String> {
-    let rust_files = || contents.iter().filter(|(path, _)| path.ends_with(".rs"));
-    let definitions: Vec<(&str, BTreeSet<&str>)> =
-        rust_files().map(|(path, text)| (module(path), labels_of(text))).collect();
     let mut out = Vec::new();
-    for (path, text) in rust_files() {
-        let is_ancestor = |folder: &str| {
-            module(path)
-                .strip_prefix(folder)
-                .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
-        let is_defined = |label: &str| {
-            definitions.iter().any(|(folder, labels)| labels.contains(label) && is_ancestor(folder))
-        };
+    for (path, text) in contents {
+        if !path.ends_with(".rs") {
+            continue;
+        }
+
+        let defined = labels_in_scope(path, contents);
         for (number, line) in (1..).zip(text.lines()) {
-            let comment = line.trim_start();
-            let comment = comment.strip_prefix("/// ").or_else(|| comment.strip_prefix("//! "));
-            let opening = comment.and_then(|text| text.split([' ', ':', ',', '.']).next());
-            if let Some(label) = opening.filter(|word| is_label(word) && !is_defined(word)) {
+            if let Some(label) = opening_label(line)
+                && !defined.contains(label)
+            {
                 out.push(format!("{path}:{number}: {label} is defined by no module above"));
             }
         }
     }
+
     out
+}
+
+/// Returns the labels that the file at `path` or a module above it defines.
+fn labels_in_scope<'c>(path: &str, contents: &'c BTreeMap<String, String>) -> BTreeSet<&'c str> {
+    let mut labels = BTreeSet::new();
+    let mut ancestor = module(path);
+
+    loop {
+        for file in [format!("{ancestor}.rs"), format!("{ancestor}/lib.rs")] {
+            if let Some(text) = contents.get(&file) {
+                labels.extend(labels_of(text));
+            }
+        }
+
+        let Some((parent, _)) = ancestor.rsplit_once('/') else { return labels };
+        ancestor = parent;
+    }
+}
+
+/// Returns the label with which a line of a doc comment begins, if any.
+fn opening_label(line: &str) -> Option<&str> {
+    let line = line.trim_start();
+    let comment = line.strip_prefix("/// ").or_else(|| line.strip_prefix("//! "))?;
+    comment.split([' ', ':', ',', '.']).next().filter(|word| is_label(word))
 }
 
 /// Path of a module: `a/b` for `a/b.rs` and for the root file `a/b/lib.rs`.
@@ -37,18 +58,23 @@ fn module(path: &str) -> &str {
 
 /// Labels that the head of a module defines: `S1` in `- **S1 Whole.** …`.
 fn labels_of(text: &str) -> BTreeSet<&str> {
-    let head = text.lines().take_while(|line| line.starts_with("//!"));
-    head.filter_map(|line| line.split("**").nth(1)?.split(' ').next())
-        .filter(|word| is_label(word))
-        .collect()
+    let mut labels = BTreeSet::new();
+    for line in text.lines().take_while(|line| line.starts_with("//!")) {
+        if let Some(bold_text) = line.split("**").nth(1)
+            && let Some(word) = bold_text.split(' ').next()
+            && is_label(word)
+        {
+            labels.insert(word);
+        }
+    }
+
+    labels
 }
 
 /// Returns `true` for a capital letter with a number.
 fn is_label(word: &str) -> bool {
-    let number = word.strip_prefix(|c: char| c.is_ascii_uppercase());
-    number.is_some_and(|number| {
-        matches!(number.len(), 1..=3) && number.chars().all(|c| c.is_ascii_digit())
-    })
+    let Some(number) = word.strip_prefix(|c: char| c.is_ascii_uppercase()) else { return false };
+    matches!(number.len(), 1..=3) && number.chars().all(|c| c.is_ascii_digit())
 }
 
 #[cfg(test)]

@@ -1,4 +1,9 @@
 //! Finds bare spawns in the product, which create asynchronous tasks without an owner.
+//!
+//! Such a task keeps running after its handle is dropped. The product uses `Task`, `TaskSet` or
+//! `JoinSet` instead, so that every task ends with its owner.
+
+use std::collections::BTreeSet;
 
 use super::imports::{imports, is_test, paths_in_code, without_tests};
 
@@ -17,20 +22,27 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
     if !is_product || is_test(path) || EXEMPT.contains(&path) {
         return Vec::new();
     }
+
     let code = without_tests(content);
-    let is_spawn =
-        |name: &str| FUNCTIONS.iter().any(|end| name.trim_end_matches(':').ends_with(end));
-    let functions = imports(code).into_iter().chain(paths_in_code(code));
-    let mut lines: Vec<usize> =
-        functions.filter(|(_, name)| is_spawn(name)).map(|(line, _)| line).collect();
-    let methods =
-        (1..).zip(code.lines()).filter(|(_, text)| METHODS.iter().any(|call| text.contains(call)));
-    lines.extend(methods.map(|(line, _)| line));
-    lines.sort_unstable();
-    lines.dedup();
-    let finding =
-        |line| format!("{path}:{line}: a task needs an owner: `Task`, `TaskSet` or `JoinSet`");
-    lines.into_iter().map(finding).collect()
+    let mut line_numbers = BTreeSet::new();
+
+    for (number, name) in imports(code).into_iter().chain(paths_in_code(code)) {
+        let name = name.trim_end_matches(':');
+        if FUNCTIONS.iter().any(|function| name.ends_with(function)) {
+            line_numbers.insert(number);
+        }
+    }
+
+    for (number, line) in (1..).zip(code.lines()) {
+        if METHODS.iter().any(|call| line.contains(call)) {
+            line_numbers.insert(number);
+        }
+    }
+
+    line_numbers
+        .into_iter()
+        .map(|line| format!("{path}:{line}: a task needs an owner: `Task`, `TaskSet` or `JoinSet`"))
+        .collect()
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ pub(super) fn is_source(path: &str) -> bool {
         ".rs", ".toml", ".md", ".ts", ".svelte", ".js", ".mjs", ".css", ".html", ".sql", ".py",
         ".sh", ".json",
     ];
+
     let generated = path.ends_with("package-lock.json") || path.starts_with("src-tauri/gen/");
     !generated && (KINDS.iter().any(|kind| path.ends_with(kind)) || path == ".ci/run")
 }
@@ -32,22 +33,25 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
         out.extend(undocumented_items(path, content));
     }
 
+    let is_rust = path.ends_with(".rs");
     for (number, line) in (1..).zip(content.lines()) {
-        let mut report = |message: String| out.push(format!("{path}:{number}: {message}"));
-        for folder in MACHINE_SPECIFIC_FOLDERS.iter().filter(|folder| line.contains(**folder)) {
-            report(format!("names a folder of one machine: {folder}"));
+        for folder in MACHINE_SPECIFIC_FOLDERS {
+            if line.contains(folder) {
+                out.push(format!("{path}:{number}: names a folder of one machine: {folder}"));
+            }
         }
-        if path.ends_with(".rs") {
-            for attribute in
-                SUPPRESSING_ATTRIBUTES.iter().filter(|attribute| line.contains(**attribute))
-            {
-                report(format!("hides a finding: {attribute}"));
+
+        for attribute in SUPPRESSING_ATTRIBUTES {
+            if is_rust && line.contains(attribute) {
+                out.push(format!("{path}:{number}: hides a finding: {attribute}"));
             }
         }
     }
+
     out
 }
 
+/// Returns `true` if a file opens with a comment, or is of a kind that needs none.
 fn has_head(path: &str, content: &str) -> bool {
     if path.ends_with(".rs") {
         content.starts_with("//!")
@@ -80,10 +84,12 @@ fn undocumented_items(path: &str, content: &str) -> Vec<String> {
             out.push(format!("{path}:{number}: a public item needs a doc comment"));
         }
 
+        // A doc comment covers only the item that follows it.
         if line.is_empty() || line.ends_with(['{', '}', ';']) {
             has_doc = false;
         }
     }
+
     out
 }
 
