@@ -14,7 +14,7 @@ use covey_simulator::invariant::Violation;
 use crate::harness::each_seed;
 use world::{FaultRates, KINDS, MarketWorld};
 
-/// Checks the invariants $1 and $2 of `economics` after every log entry, under all faults.
+/// Checks the invariants $1 and $2 of `market` after every log entry, under all faults.
 #[test]
 fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
     each_seed("market::credits_are_conserved", 0..1_000, |seed| {
@@ -25,7 +25,7 @@ fn credits_are_conserved_and_every_hold_ends_for_every_seed() {
     });
 }
 
-/// Checks the invariant $3 of `economics`. Each run kills the steward after a different log entry
+/// Checks the invariant $3 of `market`. Each run kills the steward after a different log entry
 /// of an auction, and no acknowledged bid may be lost or duplicated.
 #[test]
 fn auction_has_one_outcome_wherever_its_steward_dies() {

@@ -142,7 +142,7 @@ fn random_proposal(rng: &mut SimRng, named: NodeId) -> (Proposal, Option<Role>) 
         _ => {
             let amount = Credits::new(5).unwrap();
             let issue = LedgerCommand::Issue { to: Account::Owner(named), amount };
-            (Proposal::Economics(issue.into()), Some(Role::Admin))
+            (Proposal::Market(issue.into()), Some(Role::Admin))
         }
     }
 }

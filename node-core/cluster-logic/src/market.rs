@@ -1,6 +1,6 @@
 //! Ledger, auctions and reservations of the cluster, replicated through the Raft log.
 //!
-//! [`Economics`] is a deterministic state machine: nodes that applied the same entries hold the
+//! [`MarketState`] is a deterministic state machine: nodes that applied the same entries hold the
 //! same balances, holds, open auctions and outcomes.
 //!
 //! A *hold* reserves credits for one purpose, such as a bid, by moving them to the *escrow*
@@ -52,8 +52,8 @@ mod tests;
 
 pub use auction::Auctions;
 pub use command::{
-    EconomicsCommand, EconomicsError, EconomicsResponse, EconomicsResult, Party, ProposalOrigin,
+    MarketCommand, MarketError, MarketResponse, MarketResult, Party, ProposalOrigin,
 };
 pub use due::DueProposals;
 pub use ledger::Ledger;
-pub use machine::Economics;
+pub use machine::MarketState;

@@ -46,7 +46,7 @@ struct PartNotifier {
     /// For each part, the last entry that may have changed it.
     names: watch::Sender<u64>,
     settings: watch::Sender<u64>,
-    economics: watch::Sender<u64>,
+    market_state: watch::Sender<u64>,
     sessions: watch::Sender<u64>,
     tasks: watch::Sender<u64>,
     schedules: watch::Sender<u64>,
@@ -58,7 +58,7 @@ impl PartNotifier {
         match part {
             StatePart::Names => &self.names,
             StatePart::Settings => &self.settings,
-            StatePart::Economics => &self.economics,
+            StatePart::Market => &self.market_state,
             StatePart::Sessions => &self.sessions,
             StatePart::Tasks => &self.tasks,
             StatePart::Schedules => &self.schedules,

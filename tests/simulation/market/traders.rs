@@ -45,7 +45,7 @@ impl MarketWorld {
                 );
             }
             3 => {
-                let holds = self.committed.economics().ledger().holds().map(|(hold, _)| hold);
+                let holds = self.committed.market_state().ledger().holds().map(|(hold, _)| hold);
                 let holds: Vec<u64> = holds.collect();
                 let Some(hold) = self.rng.pick(&holds).copied() else { return };
                 let command = if self.rng.chance(500) {
@@ -57,7 +57,7 @@ impl MarketWorld {
             }
             4 if self.rng.chance(200) => {
                 let open_auctions =
-                    self.committed.economics().auctions().open().map(|(number, _)| number);
+                    self.committed.market_state().auctions().open().map(|(number, _)| number);
                 let open_auctions: Vec<u64> = open_auctions.collect();
                 let Some(auction) = self.rng.pick(&open_auctions).copied() else { return };
                 let seller = Party::Owner;
@@ -69,7 +69,7 @@ impl MarketWorld {
             }
             _ => {
                 let open_auctions =
-                    self.committed.economics().auctions().open().map(|(number, _)| number);
+                    self.committed.market_state().auctions().open().map(|(number, _)| number);
                 let open_auctions: Vec<u64> = open_auctions.collect();
                 let Some(auction) = self.rng.pick(&open_auctions).copied() else { return };
                 self.bid(node, auction, amount);
@@ -81,7 +81,7 @@ impl MarketWorld {
     /// once it is open.
     fn step_single_auction(&mut self, kind: &'static str) {
         let open_auction =
-            self.committed.economics().auctions().open().next().map(|(number, _)| number);
+            self.committed.market_state().auctions().open().next().map(|(number, _)| number);
         if let Some(auction) = open_auction {
             self.single_auction_kind = None;
             for bidder in 1..NODES {
@@ -101,7 +101,7 @@ impl MarketWorld {
     }
 
     fn bid(&mut self, bidder: usize, auction: u64, amount: Credits) {
-        let Some(state) = self.committed.economics().auctions().get(auction) else { return };
+        let Some(state) = self.committed.market_state().auctions().get(auction) else { return };
         let offer = match state.rules.mechanism().kind().name {
             "english" => AuctionOffer::Bid(amount),
             "dutch" => AuctionOffer::Accept(amount),

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ApplyResult, ClusterState, ProposalEntry, ProposalId},
     market::{
-        self, EconomicsCommand, Party,
+        self, MarketCommand, Party,
         auction::{self, AuctionOffer, AuctionPhase, OfferTaken},
         ledger,
     },
@@ -85,7 +85,7 @@ pub(super) struct Node {
 pub(super) struct Request {
     /// Node that makes the request.
     by: usize,
-    command: EconomicsCommand,
+    command: MarketCommand,
     attempts: u64,
     response: Option<ApplyResult>,
 }
@@ -129,7 +129,7 @@ pub(super) struct MarketWorld {
     /// effect.
     effects: Vec<(Option<usize>, bool)>,
     pub(super) requests: Vec<Request>,
-    steward_proposals: Vec<EconomicsCommand>,
+    steward_proposals: Vec<MarketCommand>,
     /// Amount and nonce of each sealed bid, by auction and bidder.
     pub(super) sealed: BTreeMap<(u64, usize), (Credits, [u8; 32])>,
     pub(super) has_mixed_traffic: bool,
@@ -230,14 +230,14 @@ impl MarketWorld {
         for node in 0..NODES {
             self.apply_log(node, usize::MAX);
         }
-        let economics = self.committed.economics();
-        let open = economics.auctions().open().count();
-        let holds = economics.ledger().holds().count();
+        let market_state = self.committed.market_state();
+        let open = market_state.auctions().open().count();
+        let holds = market_state.ledger().holds().count();
         if open + holds > 0 {
             return Err(violation("everything ends", format!("{open} auctions, {holds} holds")));
         }
         for node in &self.nodes {
-            if node.cluster_state.economics() != economics {
+            if node.cluster_state.market_state() != market_state {
                 return Err(violation("all nodes have the same state", format!("{:?}", node.id)));
             }
         }
@@ -261,11 +261,11 @@ impl MarketWorld {
 
     /// Checks $1 and $2, and that no price exceeds the winning bid.
     fn check_books(&self) -> Result<(), Violation> {
-        let economics = self.committed.economics();
-        if !economics.ledger().audit().faults.is_empty() {
+        let market_state = self.committed.market_state();
+        if !market_state.ledger().audit().faults.is_empty() {
             return Err(violation("$1, $2", format!("after entry {}", self.log.len())));
         }
-        for (number, auction) in economics.auctions().closed() {
+        for (number, auction) in market_state.auctions().closed() {
             let Some(sale) = auction.outcome.as_ref().and_then(|outcome| outcome.sale.as_ref())
             else {
                 continue;
@@ -333,7 +333,7 @@ impl MarketWorld {
             return;
         }
         let clock = self.now;
-        let due = self.nodes[node].cluster_state.economics().due(clock);
+        let due = self.nodes[node].cluster_state.market_state().due(clock);
         for (key, command) in due.proposals {
             let visible_nodes =
                 self.nodes[node].reachable.iter().map(|index| self.nodes[*index].id);
@@ -385,7 +385,7 @@ impl MarketWorld {
     /// Reveals a sealed bid after its commitment was accepted.
     fn on_response(&mut self, number: usize) {
         let Request { by, command, response, .. } = self.requests[number].clone();
-        let EconomicsCommand::Auction(auction::AuctionCommand::Offer { auction, offers }) = command
+        let MarketCommand::Auction(auction::AuctionCommand::Offer { auction, offers }) = command
         else {
             return;
         };
@@ -405,8 +405,8 @@ impl MarketWorld {
 
     /// Makes an offer some time after the auction has reached `phase`.
     fn offer_when(&mut self, by: usize, auction: u64, phase: AuctionPhase, offer: AuctionOffer) {
-        let economics = self.committed.economics();
-        let Some(state) = economics.auctions().get(auction) else { return };
+        let market_state = self.committed.market_state();
+        let Some(state) = market_state.auctions().get(auction) else { return };
         let due = if state.phase == phase { self.now } else { state.due().max(self.now) };
         let delay = due - self.now + self.rng.micros(1_000, 900_000) * 1_000;
         let offers = vec![(Party::Owner, offer)];
@@ -431,7 +431,7 @@ impl MarketWorld {
         node: usize,
         request: Option<usize>,
         id: Option<ProposalId>,
-        command: EconomicsCommand,
+        command: MarketCommand,
     ) -> ApplyResult {
         let actor = self.nodes[node].id;
         let at = Wall(self.now / MILLISECOND);
@@ -506,11 +506,11 @@ impl MarketWorld {
         self.now < FAULTS_END && self.rng.chance(self.storm.loss_permille)
     }
 
-    pub(super) fn submit(&mut self, by: usize, command: EconomicsCommand) {
+    pub(super) fn submit(&mut self, by: usize, command: MarketCommand) {
         self.submit_after(0, by, command);
     }
 
-    pub(super) fn submit_after(&mut self, delay: u64, by: usize, command: EconomicsCommand) {
+    pub(super) fn submit_after(&mut self, delay: u64, by: usize, command: MarketCommand) {
         let number = self.requests.len();
         self.requests.push(Request { by, command, attempts: 0, response: None });
         self.schedule(delay, Turn::SendRequest(number));
@@ -525,7 +525,7 @@ impl MarketWorld {
 /// Returns `true` if the request had an effect.
 fn had_effect(outcome: &ApplyResult) -> bool {
     match outcome {
-        Ok(ApplyResponse::Economics(market::EconomicsResponse::Auction(
+        Ok(ApplyResponse::Market(market::MarketResponse::Auction(
             auction::AuctionResponse::Offered(results),
         ))) => results.iter().any(|result: &Result<OfferTaken, _>| result.is_ok()),
         Ok(_) => true,

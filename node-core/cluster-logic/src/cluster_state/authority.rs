@@ -68,7 +68,7 @@ impl Proposal {
 
             Self::Quota(_) | Self::Names(_) => Role::Worker,
             Self::Settings(_) | Self::ResetRate(_) => Role::Operator,
-            Self::Economics(command) => command.required_role(),
+            Self::Market(command) => command.required_role(),
 
             Self::Sessions(command) if command.is_forced() => Role::Operator,
             Self::Sessions(_) => Role::Worker,
@@ -100,7 +100,7 @@ impl Proposal {
             | Self::Quota(_)
             | Self::Names(_)
             | Self::ResetRate(_)
-            | Self::Economics(_)
+            | Self::Market(_)
             | Self::Sessions(_)
             | Self::Tasks(_)
             | Self::Schedules(_)

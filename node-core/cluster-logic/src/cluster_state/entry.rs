@@ -54,7 +54,7 @@ pub enum Proposal {
     /// Reset of a rate limit.
     ResetRate(RateReset),
     /// Accounts and auctions.
-    Economics(market::EconomicsCommand),
+    Market(market::MarketCommand),
     /// Sessions.
     Sessions(sessions::SessionCommand),
     /// Tasks.
@@ -75,7 +75,7 @@ pub enum StatePart {
     /// Settings, and resets of rate limits.
     Settings,
     /// Accounts and auctions.
-    Economics,
+    Market,
     /// Sessions.
     Sessions,
     /// Tasks.
@@ -91,7 +91,7 @@ impl StatePart {
     pub const ALL: [Self; 7] = [
         Self::Names,
         Self::Settings,
-        Self::Economics,
+        Self::Market,
         Self::Sessions,
         Self::Tasks,
         Self::Schedules,
@@ -113,7 +113,7 @@ pub enum ApplyResponse {
     /// Revision of the reset of a rate limit.
     RateReset(u64),
     /// Response of the ledger or an auction.
-    Economics(market::EconomicsResponse),
+    Market(market::MarketResponse),
     /// Response of the sessions.
     Sessions(sessions::SessionResponse),
     /// Response of the tasks.
@@ -143,7 +143,7 @@ pub enum ApplyError {
     Names(#[from] name_leases::NameLeaseError),
     /// Error of the ledger or an auction.
     #[error(transparent)]
-    Economics(#[from] market::EconomicsError),
+    Market(#[from] market::MarketError),
     /// Error of the sessions.
     #[error(transparent)]
     Sessions(#[from] sessions::SessionError),
@@ -205,14 +205,14 @@ impl Proposal {
             Self::Coordination(_) | Self::Quota(_) => &[],
             Self::Names(_) => &[StatePart::Names],
             Self::Settings(_) | Self::ResetRate(_) => &[StatePart::Settings],
-            Self::Economics(_) => &[StatePart::Economics],
+            Self::Market(_) => &[StatePart::Market],
             // The turn of a person in a session is a question.
             Self::Sessions(_) | Self::Questions(_) => &[StatePart::Sessions, StatePart::Questions],
             // A completed task is paid, and the end of a scheduled task is recorded.
             Self::Tasks(command) if command.ends_tasks() => {
-                &[StatePart::Tasks, StatePart::Economics, StatePart::Schedules]
+                &[StatePart::Tasks, StatePart::Market, StatePart::Schedules]
             }
-            Self::Tasks(_) => &[StatePart::Tasks, StatePart::Economics],
+            Self::Tasks(_) => &[StatePart::Tasks, StatePart::Market],
             Self::Schedules(_) => &[StatePart::Schedules, StatePart::Tasks],
             // Workflows have no part of their own: their subscribers watch the tasks, whose ends
             // cause most changes of a workflow.
@@ -228,7 +228,7 @@ from_commands! {
     ResetRate(RateReset),
     Settings(settings::SettingsCommand),
     Names(name_leases::NameLeaseCommand),
-    Economics(market::EconomicsCommand),
+    Market(market::MarketCommand),
     Sessions(sessions::SessionCommand),
     Tasks(tasks::TaskCommand),
     Schedules(schedules::ScheduleCommand),

@@ -64,7 +64,7 @@ impl Proposal {
             | Self::Quota(_)
             | Self::Names(_)
             | Self::ResetRate(_)
-            | Self::Economics(_)
+            | Self::Market(_)
             | Self::Sessions(_)
             | Self::Questions(_) => Vec::new(),
         }

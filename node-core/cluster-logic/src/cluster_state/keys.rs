@@ -88,7 +88,7 @@ impl RequestKey {
 fn clear_added_fields(proposal: &mut Proposal) {
     match proposal {
         Proposal::Coordination(CoordinationCommand::Acquire { wait, .. }) => *wait = false,
-        Proposal::Economics(command) => {
+        Proposal::Market(command) => {
             for party in command.parties_mut() {
                 if let Party::Agent { epoch, .. } = party {
                     *epoch = Epoch::default();
@@ -127,7 +127,7 @@ fn clear_added_fields(proposal: &mut Proposal) {
 fn acts_for_node(proposal: &mut Proposal) -> bool {
     match proposal {
         Proposal::Coordination(command) => command.lock_key().is_some(),
-        Proposal::Economics(command) => {
+        Proposal::Market(command) => {
             command.parties_mut().into_iter().all(|party| matches!(party, Party::Owner))
         }
         Proposal::Tasks(tasks::TaskCommand::Submit(tasks)) => {

@@ -15,7 +15,7 @@ use crate::{
         proposals::AppliedProposals,
     },
     coordination::{Coordination, CoordinationCommand, CoordinationResponse, PreviousState},
-    market::{Economics, ProposalOrigin},
+    market::{MarketState, ProposalOrigin},
     name_leases::NameLeases,
     questions::{QuestionCommand, Questions},
     schedules::Schedules,
@@ -41,7 +41,7 @@ pub struct ClusterState {
     proposals: AppliedProposals,
     /// Responses to recent requests, by idempotency key.
     pub(super) keys: KeyedResponses,
-    pub(super) economics: Economics,
+    pub(super) market_state: MarketState,
     sessions: Sessions,
     pub(super) tasks: Tasks,
     pub(super) schedules: Schedules,
@@ -159,8 +159,8 @@ impl ClusterState {
 
     /// Returns accounts and auctions.
     #[must_use]
-    pub fn economics(&self) -> &Economics {
-        &self.economics
+    pub fn market_state(&self) -> &MarketState {
+        &self.market_state
     }
 
     /// Returns the sessions.
@@ -212,12 +212,12 @@ impl ClusterState {
                     self.name_leases.apply(self.revision, actor, command, &self.coordination)?;
                 Ok(ApplyResponse::Names(response))
             }
-            Proposal::Economics(command) => {
+            Proposal::Market(command) => {
                 let origin = self.proposal_origin(context);
                 let mut events = Vec::new();
-                let response = self.economics.apply(&origin, command, &mut events)?;
+                let response = self.market_state.apply(&origin, command, &mut events)?;
                 self.change_log.record(actor, at, events);
-                Ok(ApplyResponse::Economics(response))
+                Ok(ApplyResponse::Market(response))
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
             Proposal::Sessions(command) => self.apply_session_command(context, command),

@@ -73,8 +73,8 @@ impl ClusterState {
         // The funds are checked first, so that the ledger cannot fail once the tasks have changed.
         let claims: Vec<(Party, Credits)> =
             self.tasks.claims(&command)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
-        let ledger = self.economics.ledger_mut();
-        ledger.check_holds(origin, &claims).map_err(market::EconomicsError::from)?;
+        let ledger = self.market_state.ledger_mut();
+        ledger.check_holds(origin, &claims).map_err(market::MarketError::from)?;
 
         let context = ApplyContext { clock: origin.clock, by: origin.by, at: origin.at };
         let mut bills = Vec::new();
@@ -106,7 +106,7 @@ impl ClusterState {
     /// tasks.
     #[must_use]
     pub fn audit(&self) -> LedgerAudit {
-        let ledger = self.economics.ledger();
+        let ledger = self.market_state.ledger();
         let mut audit = ledger.audit();
         audit.faults.extend(ledger.audit_tasks(self.tasks.held_credits()));
         audit

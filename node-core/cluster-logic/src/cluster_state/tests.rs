@@ -176,7 +176,7 @@ fn key_belongs_to_an_agent_wherever_it_runs_and_credits_to_their_owner() {
             IdempotencyKey::new("k").unwrap(),
             node,
             None,
-            &Proposal::Economics(command.into()),
+            &Proposal::Market(command.into()),
         )
     };
     let agent = |epoch| Party::Agent { name: name("planner"), epoch: Epoch(epoch) };
@@ -214,7 +214,7 @@ impl ClusterState {
                     previous_state.settings() == self.settings()
                         && previous_state.quotas().last_reset() == self.quotas().last_reset()
                 }
-                StatePart::Economics => previous_state.economics() == self.economics(),
+                StatePart::Market => previous_state.market_state() == self.market_state(),
                 StatePart::Sessions => previous_state.sessions() == self.sessions(),
                 StatePart::Tasks => previous_state.tasks() == self.tasks(),
                 StatePart::Schedules => previous_state.schedules() == self.schedules(),

@@ -47,7 +47,7 @@ impl Proposal {
                     }
                 }
             }
-            Self::Economics(command) => {
+            Self::Market(command) => {
                 // A command lists its parties only through a mutable borrow.
                 let mut command = command.clone();
                 for party in command.parties_mut() {
@@ -98,16 +98,16 @@ impl Proposal {
     /// Returns the assertion about an agent that the request relies on.
     #[must_use]
     pub fn assertion(&self) -> Option<Assertion> {
-        let Self::Economics(command) = self else { return None };
+        let Self::Market(command) = self else { return None };
 
         match command {
-            market::EconomicsCommand::Close { agent, owner } => {
+            market::MarketCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
             }
-            market::EconomicsCommand::Ledger(_)
-            | market::EconomicsCommand::Auction(_)
-            | market::EconomicsCommand::Reservation(_)
-            | market::EconomicsCommand::Allowance(_) => None,
+            market::MarketCommand::Ledger(_)
+            | market::MarketCommand::Auction(_)
+            | market::MarketCommand::Reservation(_)
+            | market::MarketCommand::Allowance(_) => None,
         }
     }
 
@@ -131,7 +131,7 @@ impl Proposal {
                     .filter(|task| !(task.spec.queue.is_job() && task.is_assigned_to(&node)));
                 queue_keys(other_tasks)
             }
-            Self::Economics(market::EconomicsCommand::Reservation(command)) => {
+            Self::Market(market::MarketCommand::Reservation(command)) => {
                 command.steward_key().into_iter().collect()
             }
             Self::Schedules(command) if command.is_planned() => {
@@ -142,7 +142,7 @@ impl Proposal {
             | Self::Schedules(_)
             | Self::Questions(_)
             | Self::Workflows(_)
-            | Self::Economics(_)
+            | Self::Market(_)
             | Self::Coordination(_)
             | Self::Settings(_)
             | Self::Quota(_)

@@ -21,7 +21,7 @@ use crate::market::{
 
 /// Command for the ledger, an auction, a reservation or an allowance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum EconomicsCommand {
+pub enum MarketCommand {
     /// Ledger command.
     Ledger(ledger::LedgerCommand),
     /// Auction command.
@@ -39,7 +39,7 @@ pub enum EconomicsCommand {
     Allowance(AllowanceCommand),
 }
 
-impl EconomicsCommand {
+impl MarketCommand {
     /// Returns the least role that may propose the command.
     #[must_use]
     pub fn required_role(&self) -> Role {
@@ -88,7 +88,7 @@ impl EconomicsCommand {
 
 /// Response to an applied command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum EconomicsResponse {
+pub enum MarketResponse {
     /// Ledger response.
     Ledger(ledger::LedgerResponse),
     /// Auction response.
@@ -102,7 +102,7 @@ pub enum EconomicsResponse {
 /// Error of a command. Every node computes the same error, and the state is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
-pub enum EconomicsError {
+pub enum MarketError {
     /// Ledger error.
     #[error(transparent)]
     Ledger(#[from] ledger::LedgerError),
@@ -115,7 +115,7 @@ pub enum EconomicsError {
 }
 
 /// Result of a command; an error leaves the state unchanged.
-pub type EconomicsResult = Result<EconomicsResponse, EconomicsError>;
+pub type MarketResult = Result<MarketResponse, MarketError>;
 
 /// Party that the proposing node acts for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -151,7 +151,7 @@ pub struct ProposalOrigin {
 }
 
 from_commands! {
-    EconomicsCommand:
+    MarketCommand:
     Ledger(ledger::LedgerCommand),
     Auction(auction::AuctionCommand),
     Reservation(ReservationCommand),

@@ -4,23 +4,23 @@
 //! lists the commands that are due, each with a key. The key selects the *steward*: the one live
 //! member that proposes the command.
 
-use crate::market::{Economics, EconomicsCommand, allowance::AllowanceCommand, auction, ledger};
+use crate::market::{MarketCommand, MarketState, allowance::AllowanceCommand, auction, ledger};
 
 /// Due proposals, and the time of the next one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DueProposals {
     /// Proposals, each with the key that selects its steward.
-    pub proposals: Vec<(String, EconomicsCommand)>,
+    pub proposals: Vec<(String, MarketCommand)>,
     /// Raft clock of the next deadline, in nanoseconds.
     pub next: Option<u64>,
 }
 
-impl Economics {
+impl MarketState {
     /// Returns the proposals that end the auction phases and holds whose deadline has passed at
     /// `clock`, and that pay the due allowances.
     #[must_use]
     pub fn due(&self, clock: u64) -> DueProposals {
-        let mut proposals: Vec<(String, EconomicsCommand)> = Vec::new();
+        let mut proposals: Vec<(String, MarketCommand)> = Vec::new();
 
         let (auctions, next_auction) = expired_numbers(self.auctions().schedule(), clock);
         for number in auctions {

@@ -1,6 +1,6 @@
 //! The replicated state machine.
 //!
-//! [`Economics`] is the market's part of the cluster state. It passes each committed command to the
+//! [`MarketState`] is the market's part of the cluster state. It passes each committed command to the
 //! ledger, the auctions, the reservations or the allowances, and keeps these consistent where one
 //! command concerns several of them.
 
@@ -8,7 +8,7 @@ use covey_types::{account::Account, event::EventKind};
 use serde::{Deserialize, Serialize};
 
 use crate::market::{
-    Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin,
+    Auctions, Ledger, MarketCommand, MarketResponse, MarketResult, ProposalOrigin,
     allowance::Allowances,
     ledger,
     reservation::{Reservations, Transaction},
@@ -16,7 +16,7 @@ use crate::market::{
 
 /// Replicated state: ledger, auctions, reservations and allowances.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Economics {
+pub struct MarketState {
     ledger: Ledger,
     auctions: Auctions,
     #[serde(default)]
@@ -25,24 +25,24 @@ pub struct Economics {
     allowances: Allowances,
 }
 
-impl Economics {
+impl MarketState {
     /// Applies a command, and appends its events to `events`.
     ///
     /// # Errors
     ///
-    /// See [`EconomicsError`](super::EconomicsError).
+    /// See [`MarketError`](super::MarketError).
     pub fn apply(
         &mut self,
         origin: &ProposalOrigin,
-        command: EconomicsCommand,
+        command: MarketCommand,
         events: &mut Vec<EventKind>,
-    ) -> EconomicsResult {
+    ) -> MarketResult {
         match command {
-            EconomicsCommand::Ledger(command) => {
+            MarketCommand::Ledger(command) => {
                 let response = self.ledger.apply(origin, command, events)?;
-                Ok(EconomicsResponse::Ledger(response))
+                Ok(MarketResponse::Ledger(response))
             }
-            EconomicsCommand::Auction(command) => {
+            MarketCommand::Auction(command) => {
                 let number = command.auction();
                 let response = self.auctions.apply(&mut self.ledger, origin, command, events)?;
 
@@ -54,24 +54,24 @@ impl Economics {
                     reservations.follow_auction(&mut transaction, number);
                 }
 
-                Ok(EconomicsResponse::Auction(response))
+                Ok(MarketResponse::Auction(response))
             }
-            EconomicsCommand::Reservation(command) => {
+            MarketCommand::Reservation(command) => {
                 let Self { auctions, ledger, reservations, .. } = self;
                 reservations.apply(&mut Transaction { auctions, ledger, origin, events }, command)
             }
-            EconomicsCommand::Allowance(command) => {
+            MarketCommand::Allowance(command) => {
                 self.allowances.apply(&mut self.ledger, origin, command, events)?;
-                Ok(EconomicsResponse::Recorded)
+                Ok(MarketResponse::Recorded)
             }
-            EconomicsCommand::Close { agent, owner } => {
+            MarketCommand::Close { agent, owner } => {
                 let account = Account::Agent(agent);
                 let heir = Account::Owner(owner);
                 self.ledger.close(origin, &account, &heir)?;
                 self.auctions.change_seller(&account, &heir);
                 self.allowances.remove(&account);
 
-                Ok(EconomicsResponse::Ledger(ledger::LedgerResponse::Posted {
+                Ok(MarketResponse::Ledger(ledger::LedgerResponse::Posted {
                     posting: self.ledger.last_posting(),
                 }))
             }

@@ -20,7 +20,7 @@ use covey_types::{
 };
 
 use super::{
-    Economics, EconomicsCommand, EconomicsError, Party, ProposalOrigin,
+    MarketCommand, MarketError, MarketState, Party, ProposalOrigin,
     auction::{
         self, AuctionOffer, AuctionOutcome, AuctionPhase, AuctionQualification, AuctionTerms,
         OfferTaken,
@@ -47,7 +47,7 @@ fn search_for_ended_deadlines_stops_at_the_first_later_one() {
 /// State under test. The ledger is audited after each command.
 #[derive(Default)]
 struct Log {
-    state: Economics,
+    state: MarketState,
     number: u64,
     clock: u64,
     /// Milliseconds that the wall clock is ahead of the number of entries.
@@ -75,11 +75,7 @@ impl Log {
         }
     }
 
-    fn apply(
-        &mut self,
-        by: NodeId,
-        command: impl Into<EconomicsCommand>,
-    ) -> super::EconomicsResult {
+    fn apply(&mut self, by: NodeId, command: impl Into<MarketCommand>) -> super::MarketResult {
         let origin = self.next_origin(by);
         let before = self.state.clone();
         let result = self.state.apply(&origin, command.into(), &mut self.events);
@@ -121,8 +117,8 @@ impl Log {
         command: LedgerCommand,
     ) -> Result<LedgerResponse, LedgerError> {
         match self.apply(by, command) {
-            Ok(super::EconomicsResponse::Ledger(response)) => Ok(response),
-            Err(EconomicsError::Ledger(error)) => Err(error),
+            Ok(super::MarketResponse::Ledger(response)) => Ok(response),
+            Err(MarketError::Ledger(error)) => Err(error),
             other => panic!("{other:?}"),
         }
     }
@@ -133,8 +129,8 @@ impl Log {
         command: auction::AuctionCommand,
     ) -> Result<auction::AuctionResponse, auction::AuctionError> {
         match self.apply(by, command) {
-            Ok(super::EconomicsResponse::Auction(response)) => Ok(response),
-            Err(EconomicsError::Auction(error)) => Err(error),
+            Ok(super::MarketResponse::Auction(response)) => Ok(response),
+            Err(MarketError::Auction(error)) => Err(error),
             other => panic!("{other:?}"),
         }
     }

@@ -10,7 +10,7 @@ mod operations;
 mod sentences;
 
 use covey_cluster_logic::{
-    call_limits::GuardError, coordination::CoordinationError, market::EconomicsError,
+    call_limits::GuardError, coordination::CoordinationError, market::MarketError,
     questions::QuestionError, schedules::ScheduleError, sessions::SessionError,
     settings::SettingsError, tasks::TaskError, workflows::WorkflowError,
 };
@@ -165,7 +165,7 @@ pub enum ErrorCode {
     /// A change of settings was rejected.
     SettingsRejected { reason: Box<SettingsError> },
     /// A ledger or auction command was rejected.
-    MarketRejected { reason: Box<EconomicsError> },
+    MarketRejected { reason: Box<MarketError> },
     /// The reservation of another user stands in the way; `reason` names its holder and its end.
     Reserved { reason: String },
     /// A task command was rejected.

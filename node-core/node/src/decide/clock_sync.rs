@@ -65,7 +65,7 @@ async fn synchronize(stewardship: &Stewardship) -> bool {
 
 /// Returns `true` if anything in `state` waits for a time on the Raft clock.
 fn has_deadline(state: &ClusterState) -> bool {
-    state.economics().due(0).next.is_some()
+    state.market_state().due(0).next.is_some()
         || state.questions().iter_open().next().is_some()
         || state.sessions().iter_running().next().is_some()
         || state.tasks().open_count() > 0

@@ -12,7 +12,7 @@ mod sealed_bids;
 mod steward;
 
 pub use exchange::Market;
-pub(crate) use exchange::{MarketError, TradingParty};
+pub(crate) use exchange::{ExchangeError, TradingParty};
 pub use sealed_bids::BidOpening;
 pub(crate) use sealed_bids::SealedBidStore;
 pub(crate) use steward::start;

@@ -116,7 +116,7 @@ impl ShellProblems {
         });
 
         let (contests, _) =
-            group.read_local(|state| reservations::problems(node, state.economics()));
+            group.read_local(|state| reservations::problems(node, state.market_state()));
         problems.extend(contests);
 
         problems

@@ -22,7 +22,7 @@ pub(crate) fn active_reservations(consensus: &ConsensusHandle) -> Vec<ActiveRese
     let Some(group) = consensus.group() else { return Vec::new() };
 
     let (reservations, _) =
-        group.read_local(|state| state.economics().reservations().active(clock::wall()));
+        group.read_local(|state| state.market_state().reservations().active(clock::wall()));
     reservations
 }
 

@@ -55,12 +55,12 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     let spend = || -> Proposal {
         let from = party();
         let to = to.clone();
-        market::EconomicsCommand::from(ledger::LedgerCommand::Transfer { from, to, amount }).into()
+        market::MarketCommand::from(ledger::LedgerCommand::Transfer { from, to, amount }).into()
     };
     let close_account = || -> Proposal {
         let agent = name(&format!("on-{victim}"));
         let owner = id(impostor);
-        market::EconomicsCommand::Close { agent, owner }.into()
+        market::MarketCommand::Close { agent, owner }.into()
     };
 
     // The leader is asked directly. A member would retry these until its deadline, which may pass
@@ -146,7 +146,7 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     }
     let strategy = Some(StrategyKind::Auction);
     let setup_proposals: [Proposal; 3] = [
-        market::EconomicsCommand::from(issue).into(),
+        market::MarketCommand::from(issue).into(),
         TaskCommand::SetStrategy { queue: None, strategy }.into(),
         TaskCommand::Submit(tasks).into(),
     ];

@@ -10,7 +10,7 @@
 use std::time::Instant;
 
 use covey_cluster_logic::market::{
-    Economics, EconomicsCommand, EconomicsResponse, Party, ProposalOrigin,
+    MarketCommand, MarketResponse, MarketState, Party, ProposalOrigin,
     auction::{self, AuctionOffer, AuctionPhase, AuctionQualification, AuctionTerms, commitment},
     ledger,
 };
@@ -120,7 +120,7 @@ async fn run_auction(
 ) -> Result<(), BenchError> {
     let create = auction::AuctionCommand::Create { seller: Party::Owner, terms: terms(kind) };
     let response = commit(market, create).await?;
-    let EconomicsResponse::Auction(auction::AuctionResponse::Opened { auction }) = response else {
+    let MarketResponse::Auction(auction::AuctionResponse::Opened { auction }) = response else {
         return Err(refused_error("auction.create", &"the auction is not open"));
     };
     for offers in bids(kind, auction)?.chunks(bids_per_proposal) {
@@ -150,8 +150,8 @@ async fn run_auction(
 
 async fn commit(
     market: &Market,
-    command: impl Into<EconomicsCommand>,
-) -> Result<EconomicsResponse, BenchError> {
+    command: impl Into<MarketCommand>,
+) -> Result<MarketResponse, BenchError> {
     market.propose(command, None).await.map_err(|error| refused_error("economics", &error))
 }
 
@@ -164,7 +164,7 @@ fn measure_pure(
 ) -> Result<(), BenchError> {
     let mut rates = Vec::new();
     for run in 0..=RUNS {
-        let mut economics = LocalEconomics::new()?;
+        let mut economics = LocalMarket::new()?;
         let auctions: Vec<_> =
             (1..=PURE_AUCTIONS).map(|auction| commands(kind, auction)).collect::<Result<_, _>>()?;
         let started_at = Instant::now();
@@ -195,17 +195,17 @@ fn commands(kind: &str, auction: u64) -> Result<Vec<auction::AuctionCommand>, Be
     Ok(commands)
 }
 
-/// Economics state machine without a Raft group.
-struct LocalEconomics {
-    economics: Economics,
+/// Market state machine without a Raft group.
+struct LocalMarket {
+    economics: MarketState,
     proposal_number: u64,
 }
 
-impl LocalEconomics {
+impl LocalMarket {
     const OWNER: NodeId = NodeId([1; 32]);
 
     fn new() -> Result<Self, BenchError> {
-        let mut state = Self { economics: Economics::default(), proposal_number: 0 };
+        let mut state = Self { economics: MarketState::default(), proposal_number: 0 };
         for bidder in 0..BIDDERS {
             let amount = credits(FUNDS)?;
             state.apply(ledger::LedgerCommand::Issue { to: account(bidder)?, amount })?;
@@ -213,7 +213,7 @@ impl LocalEconomics {
         Ok(state)
     }
 
-    fn apply(&mut self, command: impl Into<EconomicsCommand>) -> Result<(), BenchError> {
+    fn apply(&mut self, command: impl Into<MarketCommand>) -> Result<(), BenchError> {
         self.proposal_number += 1;
         let origin =
             ProposalOrigin { number: self.proposal_number, by: Self::OWNER, at: Wall(0), clock: 0 };

@@ -761,7 +761,7 @@ agent: string | null, } | { "code": "timed_out", name: string, } | { "code": "to
 /**
  * Maximum number of waiting requests.
  */
-max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: EconomicsError, } | { "code": "reserved", reason: string, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
+max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: MarketError, } | { "code": "reserved", reason: string, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
 /**
  * Maximum number of names.
  */
@@ -2613,7 +2613,7 @@ failed: Array<MigrationFailure>, };
 /**
  * Error of a command. Every node computes the same error, and the state is unchanged.
  */
-export type EconomicsError = { "ledger": LedgerError } | { "auction": AuctionError } | { "reservation": ReservationError };
+export type MarketError = { "ledger": LedgerError } | { "auction": AuctionError } | { "reservation": ReservationError };
 
 /**
  * Files that were edited in the original folders of a stack, and that the stack does not use yet.

@@ -28,12 +28,12 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     let pay = Some(Pay { max: amount, by: Some((agent.clone(), epoch)) });
     let response = "1".to_owned();
     let requests: [Proposal; 4] = [
-        economics(ledger::LedgerCommand::Transfer {
+        market_state(ledger::LedgerCommand::Transfer {
             from: party(),
             to: Account::Owner(ONE),
             amount,
         }),
-        economics(auction::AuctionCommand::Offer {
+        market_state(auction::AuctionCommand::Offer {
             auction: 1,
             offers: vec![(Party::Owner, bid.clone()), (party(), bid)],
         }),
@@ -53,7 +53,7 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
     }
     let owner_transfer =
         ledger::LedgerCommand::Transfer { from: Party::Owner, to: Account::Owner(TWO), amount };
-    assert!(economics(owner_transfer).hosts(ONE).is_empty());
+    assert!(market_state(owner_transfer).hosts(ONE).is_empty());
 }
 
 /// Regression: a node that started a session could answer for the agents of other nodes.
@@ -109,14 +109,14 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
 fn closing_an_account_asserts_the_owner_of_the_agent() {
     let agent = name("planner");
     let owner = TWO;
-    let close = market::EconomicsCommand::Close { agent: agent.clone(), owner };
+    let close = market::MarketCommand::Close { agent: agent.clone(), owner };
 
     let assertion = Assertion::Owned { agent, owner };
-    assert_eq!(Proposal::Economics(close).assertion(), Some(assertion));
+    assert_eq!(Proposal::Market(close).assertion(), Some(assertion));
 }
 
-fn economics(command: impl Into<market::EconomicsCommand>) -> Proposal {
-    Proposal::Economics(command.into())
+fn market_state(command: impl Into<market::MarketCommand>) -> Proposal {
+    Proposal::Market(command.into())
 }
 
 fn credits(amount: u64) -> Credits {

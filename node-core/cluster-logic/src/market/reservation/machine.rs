@@ -15,7 +15,7 @@ use super::{
     ReservationView, booking::Booking, contest::Contest,
 };
 use crate::market::{
-    Auctions, EconomicsResponse, EconomicsResult, Ledger, Party, ProposalOrigin,
+    Auctions, Ledger, MarketResponse, MarketResult, Party, ProposalOrigin,
     auction::{Auction, AuctionOffer},
     ledger::{CreditHoldEnd, PostingReason},
 };
@@ -162,7 +162,7 @@ impl Reservations {
         &mut self,
         transaction: &mut Transaction<'_>,
         command: ReservationCommand,
-    ) -> EconomicsResult {
+    ) -> MarketResult {
         match command {
             ReservationCommand::Reserve(request) => return self.reserve(transaction, &request),
             ReservationCommand::Report { reservation, is_available } => {
@@ -179,7 +179,7 @@ impl Reservations {
             }
         }
 
-        Ok(EconomicsResponse::Recorded)
+        Ok(MarketResponse::Recorded)
     }
 
     /// Follows a change of an auction: answers a rival's bid up to the holder's limit, or hands the

@@ -13,7 +13,7 @@ use super::{
     machine::Transaction,
 };
 use crate::market::{
-    Auctions, EconomicsError, EconomicsResponse, EconomicsResult, Party, auction::AuctionError,
+    Auctions, MarketError, MarketResponse, MarketResult, Party, auction::AuctionError,
 };
 
 /// Minimum length of free time beside a contest. Two people who ask for "three hours from now"
@@ -37,7 +37,7 @@ impl Reservations {
         &mut self,
         transaction: &mut Transaction<'_>,
         request: &ReservationRequest,
-    ) -> EconomicsResult {
+    ) -> MarketResult {
         let user = transaction.origin.by;
         let now = transaction.origin.at;
 
@@ -86,7 +86,7 @@ impl Reservations {
             self.follow_auction(transaction, *number);
         }
 
-        Ok(EconomicsResponse::Reserved { reservations, auctions })
+        Ok(MarketResponse::Reserved { reservations, auctions })
     }
 
     /// Whether `user` holds the time that is contested in `auction`.
@@ -226,7 +226,7 @@ fn check_bids(
     transaction: &mut Transaction<'_>,
     min_bids: &[Credits],
     bid: Option<Credits>,
-) -> Result<(), EconomicsError> {
+) -> Result<(), MarketError> {
     let mut total = Credits::default();
     for &min in min_bids {
         let amount = bid.unwrap_or(min);

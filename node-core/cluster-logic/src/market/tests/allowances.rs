@@ -6,7 +6,7 @@ use covey_types::{account::Account, certificate::Role};
 
 use super::{ADA, BEN, CAL, Log, SECOND, credits};
 use crate::market::{
-    EconomicsCommand, Party,
+    MarketCommand, Party,
     allowance::AllowanceCommand,
     ledger::{LedgerCommand, LedgerError},
 };
@@ -45,7 +45,7 @@ fn every_user_begins_the_default_allowance_once_unless_an_admin_ended_it() {
         pass_an_hour(&mut log);
     }
     assert_eq!([BEN, CAL].map(|node| log.owner_balance(node)), [0, 200]);
-    assert_eq!(EconomicsCommand::from(AllowanceCommand::Begin).required_role(), Role::Worker);
+    assert_eq!(MarketCommand::from(AllowanceCommand::Begin).required_role(), Role::Worker);
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn allowance_needs_an_admin_and_an_interval() {
     assert_eq!(set(100, HOUR).required_role(), Role::Admin);
 }
 
-fn set(amount: u64, interval: Duration) -> EconomicsCommand {
+fn set(amount: u64, interval: Duration) -> MarketCommand {
     AllowanceCommand::Set { to: Account::Owner(BEN), amount: credits(amount), interval }.into()
 }
 

@@ -216,5 +216,5 @@ fn state_round_trips() {
 
     let bytes = wire::to_bytes(&log.state).unwrap();
 
-    assert_eq!(wire::from_bytes::<super::Economics>(&bytes).unwrap(), log.state);
+    assert_eq!(wire::from_bytes::<super::MarketState>(&bytes).unwrap(), log.state);
 }

@@ -1,7 +1,7 @@
 //! Authorization to act for an account.
 
 use super::{
-    ADA, Account, AuctionOffer, AuctionPhase, BEN, CAL, EconomicsCommand, Log, Name, Party, agent,
+    ADA, Account, AuctionOffer, AuctionPhase, BEN, CAL, Log, MarketCommand, Name, Party, agent,
     credits, terms,
 };
 use crate::market::{
@@ -104,7 +104,7 @@ fn agent_that_is_removed_leaves_everything_to_its_owner() {
     log.bid(ADA, own_auction, 30).unwrap();
 
     let name = Name::new("one").unwrap();
-    log.apply(ADA, EconomicsCommand::Close { agent: name, owner: BEN }).unwrap();
+    log.apply(ADA, MarketCommand::Close { agent: name, owner: BEN }).unwrap();
 
     assert_eq!((log.balance(&account), log.balance(&owner)), (0, 1_450));
     let result = log.pay(ADA, agent("one", 6));

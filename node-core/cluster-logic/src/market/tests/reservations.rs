@@ -6,7 +6,7 @@ use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 
 use super::{ADA, BEN, CAL, Log, SECOND, agent, credits};
 use crate::market::{
-    EconomicsError, EconomicsResponse, Party,
+    MarketError, MarketResponse, Party,
     auction::{AuctionCommand, AuctionError, AuctionOffer, AuctionPhase},
     reservation::{
         ActiveReservation, ReservationCommand, ReservationError, ReservationPhase,
@@ -236,7 +236,7 @@ fn reserve(
     user: NodeId,
     minutes: Range<u64>,
     bid: Option<u64>,
-) -> Result<Vec<u64>, EconomicsError> {
+) -> Result<Vec<u64>, MarketError> {
     let request = ReservationRequest {
         target: ReservationTarget::Computer(CAL),
         start: Some(Wall(minutes.start * MINUTE_MS)),
@@ -245,7 +245,7 @@ fn reserve(
         bid: bid.map(credits),
     };
     let response = log.apply(user, ReservationCommand::Reserve(request))?;
-    let EconomicsResponse::Reserved { auctions, .. } = response else { panic!("{response:?}") };
+    let MarketResponse::Reserved { auctions, .. } = response else { panic!("{response:?}") };
     Ok(auctions)
 }
 

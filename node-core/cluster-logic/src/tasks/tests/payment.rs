@@ -107,10 +107,7 @@ fn submission_that_cannot_be_paid_is_refused_whole() {
     let amount = credits(120);
     let insufficient_funds =
         ledger::LedgerError::Insufficient { account, balance: credits(FUNDS), amount };
-    assert_eq!(
-        result,
-        Err(ApplyError::Economics(market::EconomicsError::Ledger(insufficient_funds)))
-    );
+    assert_eq!(result, Err(ApplyError::Market(market::MarketError::Ledger(insufficient_funds))));
     assert_eq!(log.state.tasks().open_count(), 0);
     assert_eq!(log.balances(), [100, 0, 0]);
 }
@@ -189,7 +186,7 @@ fn queue_that_pays_keeps_its_strategy_until_its_tasks_are_over() {
 fn hold_of_a_task_cannot_be_captured_manually() {
     let mut log = Log::new();
     let task = log.submit(paying(10));
-    let (hold, _) = log.state.economics().ledger().holds().next().unwrap();
+    let (hold, _) = log.state.market_state().ledger().holds().next().unwrap();
     let by = market::Party::Owner;
     let commands = [
         ledger::LedgerCommand::Capture { hold, by: by.clone(), amount: None },
@@ -199,10 +196,10 @@ fn hold_of_a_task_cannot_be_captured_manually() {
 
     for command in commands {
         let expected_error =
-            market::EconomicsError::Ledger(ledger::LedgerError::TaskHold { hold, task });
-        assert_eq!(log.apply(Proposal::Economics(command.into())), Err(expected_error.into()));
+            market::MarketError::Ledger(ledger::LedgerError::TaskHold { hold, task });
+        assert_eq!(log.apply(Proposal::Market(command.into())), Err(expected_error.into()));
     }
-    assert_eq!(log.state.economics().due(u64::MAX), market::DueProposals::default());
+    assert_eq!(log.state.market_state().due(u64::MAX), market::DueProposals::default());
 }
 
 #[test]
@@ -215,10 +212,10 @@ fn agent_pays_under_its_own_name_and_epoch() {
 
     log.submit(paying(2));
 
-    let ledger = log.state.economics().ledger();
+    let ledger = log.state.market_state().ledger();
     assert_eq!(ledger.balance(&Account::Agent(agent(5))), 90);
     let expected_error = ledger::LedgerError::StaleInstance { agent: agent(5) };
-    let expected_error = ApplyError::Economics(market::EconomicsError::Ledger(expected_error));
+    let expected_error = ApplyError::Market(market::MarketError::Ledger(expected_error));
     assert_eq!(log.apply(TaskCommand::Submit(vec![paying(1)]).into()), Err(expected_error));
 }
 
@@ -229,7 +226,7 @@ fn postings_name_the_task() {
     log.assign(task, 1, 7);
     log.end(task, 1, done());
 
-    let postings = log.state.economics().ledger().postings();
+    let postings = log.state.market_state().ledger().postings();
     let task_postings: Vec<_> =
         postings.filter(|posting| posting.within.task == Some(task)).collect();
     let summary: Vec<_> = task_postings
@@ -256,7 +253,7 @@ impl Log {
 
     fn issue(&mut self, to: Account) {
         let issue = ledger::LedgerCommand::Issue { to, amount: credits(FUNDS) };
-        self.apply(Proposal::Economics(issue.into())).unwrap();
+        self.apply(Proposal::Market(issue.into())).unwrap();
     }
 
     fn apply(&mut self, proposal: Proposal) -> ApplyResult {
@@ -307,7 +304,7 @@ impl Log {
     /// Balances of the submitter, the escrow and the workers.
     fn balances(&self) -> [i64; 3] {
         let accounts = [Account::Owner(NODE), Account::Escrow, Account::Owner(WORKER)];
-        accounts.map(|account| self.state.economics().ledger().balance(&account))
+        accounts.map(|account| self.state.market_state().ledger().balance(&account))
     }
 }
 

@@ -21,7 +21,7 @@ fn task_invariants_hold_after_random_commands_for_every_seed() {
         let mut state = ClusterState::default();
         for account in [Account::Owner(NODE), Account::Agent(agent(9))] {
             let issue = ledger::LedgerCommand::Issue { to: account, amount: credits(60) };
-            state.apply(entry(0, Proposal::Economics(issue.into()))).unwrap();
+            state.apply(entry(0, Proposal::Market(issue.into()))).unwrap();
         }
         let mut clock = 0;
         let mut rejected_count = 0;
@@ -121,7 +121,7 @@ fn entry(clock: u64, proposal: Proposal) -> ProposalEntry {
 
 /// Checks W6, and that credits are conserved.
 fn check_ledger(state: &ClusterState, seed: u64) {
-    let ledger = state.economics().ledger();
+    let ledger = state.market_state().ledger();
     assert_eq!(ledger.audit().faults, [], "seed {seed}");
     assert_eq!(ledger.audit_tasks(state.tasks().held_credits()), [], "seed {seed}");
     for (_, task) in state.tasks().iter() {

@@ -97,7 +97,7 @@ impl World {
         };
         let to = Account::Owner(NODE);
         let amount = Credits::new(FUNDS).unwrap();
-        world.propose(Proposal::Economics(ledger::LedgerCommand::Issue { to, amount }.into()));
+        world.propose(Proposal::Market(ledger::LedgerCommand::Issue { to, amount }.into()));
         let strategy = Some(StrategyKind::Auction);
         world.propose(TaskCommand::SetStrategy { queue: None, strategy }.into());
         (0..3).for_each(|number| world.stewards.push(Steward::new(seed * 3 + number)));
@@ -292,7 +292,7 @@ impl World {
 
     /// Checks that every paid task was paid exactly its price, once, and that no hold remains.
     fn check_pay(&self, seed: u64) {
-        let ledger = self.committed.economics().ledger();
+        let ledger = self.committed.market_state().ledger();
         let mut payments: BTreeMap<u64, (u32, Credits)> = BTreeMap::new();
         let mut spent = 0;
         for posting in ledger

@@ -18,11 +18,11 @@ use covey_cluster_logic::{
 use crate::serve::wake_on_lan::WakeError;
 
 /// Returns the remedy for an error of the ledger, an auction or a reservation.
-pub(super) fn market(error: &market::EconomicsError) -> &'static str {
+pub(super) fn market(error: &market::MarketError) -> &'static str {
     match error {
-        market::EconomicsError::Ledger(error) => ledger_remedy(error),
-        market::EconomicsError::Auction(error) => auction_remedy(error),
-        market::EconomicsError::Reservation(error) => reservation_remedy(error),
+        market::MarketError::Ledger(error) => ledger_remedy(error),
+        market::MarketError::Auction(error) => auction_remedy(error),
+        market::MarketError::Reservation(error) => reservation_remedy(error),
     }
 }
 

@@ -10,7 +10,7 @@ use covey_cluster_logic::{
     call_limits::{GuardError, QuotaError},
     cluster_state::{ApplyError, KeyError},
     coordination::CoordinationError,
-    market::EconomicsError,
+    market::MarketError,
     questions::QuestionError,
     schedules::ScheduleError,
     sessions::SessionError,
@@ -27,7 +27,7 @@ use super::{ApiError, ErrorCode};
 use crate::{
     base::requests::AskError,
     blob_transfer::ContentFetchError,
-    decide::market::MarketError,
+    decide::market::ExchangeError,
     former_cluster::ArchiveError,
     handle::{ChangeError, DialAddressError, ReplayError},
     rpc::AgentCallError,
@@ -51,7 +51,7 @@ causes! {
     EventReadError => |error| ErrorCode::Unreadable { reason: error.to_string() };
     SpecError => |error| ErrorCode::BadSpec { reason: error.to_string() };
     CoordinationError => |reason| ErrorCode::CoordinationRejected { reason: Box::new(reason) };
-    EconomicsError => |reason| ErrorCode::MarketRejected { reason: Box::new(reason) };
+    MarketError => |reason| ErrorCode::MarketRejected { reason: Box::new(reason) };
     GuardError => |reason| ErrorCode::GuardRejected { reason: Box::new(reason) };
     QuestionError => |reason| ErrorCode::QuestionRejected { reason: Box::new(reason) };
     ScheduleError => |reason| ErrorCode::ScheduleRejected { reason: Box::new(reason) };
@@ -184,7 +184,7 @@ impl From<ApplyError> for ApiError {
     fn from(error: ApplyError) -> Self {
         let cause = match error {
             ApplyError::Coordination(error) => return error.into(),
-            ApplyError::Economics(error) => return error.into(),
+            ApplyError::Market(error) => return error.into(),
             ApplyError::Questions(error) => return error.into(),
             ApplyError::Schedules(error) => return error.into(),
             ApplyError::Sessions(error) => return error.into(),
@@ -214,12 +214,14 @@ impl From<ApplyError> for ApiError {
     }
 }
 
-impl From<MarketError> for ApiError {
-    fn from(error: MarketError) -> Self {
+impl From<ExchangeError> for ApiError {
+    fn from(error: ExchangeError) -> Self {
         match error {
-            MarketError::Propose(error) => error.into(),
-            MarketError::Refused(error) => EconomicsError::from(error).into(),
-            MarketError::Disk(source) => ErrorCode::ReadOnly { reason: source.to_string() }.into(),
+            ExchangeError::Propose(error) => error.into(),
+            ExchangeError::Refused(error) => MarketError::from(error).into(),
+            ExchangeError::Disk(source) => {
+                ErrorCode::ReadOnly { reason: source.to_string() }.into()
+            }
         }
     }
 }
@@ -399,7 +401,7 @@ mod tests {
     #[test]
     fn disk_error_of_the_market_is_reported_as_read_only() {
         let error = io::Error::from(io::ErrorKind::StorageFull);
-        let error = ApiError::from(MarketError::from(error));
+        let error = ApiError::from(ExchangeError::from(error));
 
         assert!(matches!(error.cause, ErrorCode::ReadOnly { .. }), "{error}");
     }

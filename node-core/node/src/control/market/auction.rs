@@ -8,7 +8,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::market::{
-    EconomicsError, EconomicsResponse,
+    MarketError, MarketResponse,
     auction::{
         AuctionCommand, AuctionError, AuctionKindView, AuctionOffer, AuctionPhase,
         AuctionQualification, AuctionResponse, AuctionTerms, AuctionView, OfferTaken, commitment,
@@ -188,7 +188,7 @@ pub(crate) async fn create(caller: &Caller, request: CreateAuction) -> ApiResult
 
     let command = AuctionCommand::Create { seller: caller.party.party(), terms };
     let response = caller.market.propose(command, key(request.key)?).await?;
-    let EconomicsResponse::Auction(AuctionResponse::Opened { auction }) = response else {
+    let MarketResponse::Auction(AuctionResponse::Opened { auction }) = response else {
         return Err(unexpected(&response));
     };
 
@@ -293,9 +293,9 @@ pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Ve
 
     let views = caller
         .market
-        .read(freshness(request.stale), |economics, clock| {
-            let open = economics.auctions().open().rev();
-            let closed = economics.auctions().closed().rev().take(limit);
+        .read(freshness(request.stale), |market_state, clock| {
+            let open = market_state.auctions().open().rev();
+            let closed = market_state.auctions().closed().rev().take(limit);
             open.chain(closed).map(|(number, auction)| auction.view(number, clock, false)).collect()
         })
         .await?;
@@ -306,20 +306,20 @@ pub(crate) async fn get(caller: &Caller, request: GetAuction) -> ApiResult<Aucti
     let GetAuction { auction, stale } = request;
     let view = caller
         .market
-        .read(freshness(stale), |economics, clock| {
-            economics.auctions().get(auction).map(|entry| entry.view(auction, clock, true))
+        .read(freshness(stale), |market_state, clock| {
+            market_state.auctions().get(auction).map(|entry| entry.view(auction, clock, true))
         })
         .await?;
 
-    view.ok_or_else(|| EconomicsError::from(AuctionError::UnknownAuction { auction }).into())
+    view.ok_or_else(|| MarketError::from(AuctionError::UnknownAuction { auction }).into())
 }
 
 pub(crate) async fn kinds(_: &Caller, _: ListAuctionKinds) -> ApiResult<Vec<AuctionKindView>> {
     Ok(AuctionKindView::all())
 }
 
-fn to_phase_reply(response: &EconomicsResponse) -> ApiResult<AuctionPhaseNow> {
-    let EconomicsResponse::Auction(AuctionResponse::Proceeded { phase }) = response else {
+fn to_phase_reply(response: &MarketResponse) -> ApiResult<AuctionPhaseNow> {
+    let MarketResponse::Auction(AuctionResponse::Proceeded { phase }) = response else {
         return Err(unexpected(response));
     };
     Ok(AuctionPhaseNow { phase: *phase })

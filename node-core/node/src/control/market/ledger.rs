@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use covey_cluster_logic::market::{
-    EconomicsCommand, EconomicsResponse,
+    MarketCommand, MarketResponse,
     ledger::{
         AccountView, CostView, CreditHoldView, LedgerAudit, LedgerCommand, LedgerResponse,
         PostingView, Statement,
@@ -155,7 +155,7 @@ pub(crate) async fn accounts(
 ) -> ApiResult<Vec<AccountView>> {
     let market = &control.caller.market;
     let accounts = market
-        .read(freshness(request.stale), |economics, _| economics.ledger().account_views())
+        .read(freshness(request.stale), |market_state, _| market_state.ledger().account_views())
         .await?;
     Ok(accounts)
 }
@@ -166,8 +166,8 @@ pub(crate) async fn statement(caller: &Caller, request: GetStatement) -> ApiResu
 
     let market = &caller.market;
     let statement = market
-        .read(freshness(stale), |economics, clock| {
-            economics.ledger().statement(&account, limit, clock)
+        .read(freshness(stale), |market_state, clock| {
+            market_state.ledger().statement(&account, limit, clock)
         })
         .await?;
     Ok(statement)
@@ -191,7 +191,7 @@ pub(crate) async fn hold(caller: &Caller, request: HoldCredits) -> ApiResult<Cre
     let command = LedgerCommand::Hold { from, to, amount, span };
 
     let response = caller.market.propose(command, key(key_text)?).await?;
-    let EconomicsResponse::Ledger(LedgerResponse::Held { hold, .. }) = response else {
+    let MarketResponse::Ledger(LedgerResponse::Held { hold, .. }) = response else {
         return Err(unexpected(&response));
     };
 
@@ -212,8 +212,8 @@ pub(crate) async fn release(caller: &Caller, request: ReleaseHold) -> ApiResult<
 pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<CreditHoldView>> {
     let market = &control.caller.market;
     let holds = market
-        .read(Freshness::Linearizable, |economics, clock| {
-            economics.ledger().holds().map(|(number, hold)| hold.view(number, clock)).collect()
+        .read(Freshness::Linearizable, |market_state, clock| {
+            market_state.ledger().holds().map(|(number, hold)| hold.view(number, clock)).collect()
         })
         .await?;
     Ok(holds)
@@ -235,8 +235,8 @@ pub(crate) async fn export(
 
     let market = &control.caller.market;
     let postings = market
-        .read(Freshness::Linearizable, |economics, _| {
-            economics
+        .read(Freshness::Linearizable, |market_state, _| {
+            market_state
                 .ledger()
                 .postings()
                 .filter(|posting| posting.number > request.after)
@@ -256,7 +256,7 @@ pub(crate) async fn costs(control: &Control, request: GetCosts) -> ApiResult<Vec
 
     let market = &control.caller.market;
     let costs = market
-        .read(freshness(request.stale), |economics, _| economics.ledger().costs(since))
+        .read(freshness(request.stale), |market_state, _| market_state.ledger().costs(since))
         .await?;
     Ok(costs)
 }
@@ -268,7 +268,7 @@ async fn propose_posting(
     key_text: Option<String>,
 ) -> ApiResult<PostingMade> {
     let response = caller.market.propose(command, key(key_text)?).await?;
-    let EconomicsResponse::Ledger(LedgerResponse::Posted { posting }) = response else {
+    let MarketResponse::Ledger(LedgerResponse::Posted { posting }) = response else {
         return Err(unexpected(&response));
     };
 
@@ -279,7 +279,7 @@ async fn propose_posting(
 /// none.
 pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId) -> ApiResult<()> {
     if has_stake(control, &Account::Agent(agent.clone())).await? {
-        let command = EconomicsCommand::Close { agent: agent.clone(), owner };
+        let command = MarketCommand::Close { agent: agent.clone(), owner };
         control.caller.market.propose(command, None).await?;
     }
     Ok(())
@@ -290,7 +290,7 @@ pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId
 async fn has_stake(control: &Control, account: &Account) -> ApiResult<bool> {
     let market = &control.caller.market;
     for freshness in [Freshness::Linearizable, Freshness::Stale] {
-        match market.read(freshness, |economics, _| economics.has_stake(account)).await {
+        match market.read(freshness, |market_state, _| market_state.has_stake(account)).await {
             Ok(has_stake) => return Ok(has_stake),
             Err(ProposeError::NoQuorum { .. } | ProposeError::NoLeader) => {}
             Err(error) => return Err(error.into()),

@@ -11,7 +11,7 @@ use chrono_tz::Tz;
 use covey_cluster_logic::{
     cluster_state::ApplyError,
     market::{
-        Economics, EconomicsError, EconomicsResponse,
+        MarketError, MarketResponse, MarketState,
         allowance::{AllowanceCommand, AllowanceView},
         auction::AuctionView,
         reservation::{
@@ -126,14 +126,14 @@ pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Re
     // The request may lead to an auction, for which a first-time user needs credits.
     control.caller.market.begin_allowance().await?;
     let response = propose(control, ReservationCommand::Reserve(request)).await?;
-    let EconomicsResponse::Reserved { reservations, auctions } = response else {
+    let MarketResponse::Reserved { reservations, auctions } = response else {
         return Err(unexpected(&response));
     };
 
     let market = &control.caller.market;
     let reserved = market
-        .read(Freshness::Linearizable, |economics, raft_clock| {
-            reserved_view(economics, raft_clock, &reservations, &auctions)
+        .read(Freshness::Linearizable, |market_state, raft_clock| {
+            reserved_view(market_state, raft_clock, &reservations, &auctions)
         })
         .await?;
     Ok(reserved)
@@ -141,7 +141,7 @@ pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Re
 
 /// Describes the reservations and auctions with the given numbers, as far as they still exist.
 fn reserved_view(
-    economics: &Economics,
+    market_state: &MarketState,
     raft_clock: u64,
     reservations: &[u64],
     auctions: &[u64],
@@ -149,12 +149,12 @@ fn reserved_view(
     let mut reserved = Reserved { reservations: Vec::new(), auctions: Vec::new() };
 
     for &number in reservations {
-        if let Some(view) = economics.reservations().view(number, clock::wall()) {
+        if let Some(view) = market_state.reservations().view(number, clock::wall()) {
             reserved.reservations.push(view);
         }
     }
     for &number in auctions {
-        if let Some(auction) = economics.auctions().get(number) {
+        if let Some(auction) = market_state.auctions().get(number) {
             reserved.auctions.push(auction.view(number, raft_clock, false));
         }
     }
@@ -230,8 +230,8 @@ pub(crate) async fn reservations(
 ) -> ApiResult<Vec<ReservationView>> {
     let market = &control.caller.market;
     let views = market
-        .read(freshness(request.stale), |economics, _| {
-            economics.reservations().views(clock::wall())
+        .read(freshness(request.stale), |market_state, _| {
+            market_state.reservations().views(clock::wall())
         })
         .await?;
     Ok(views)
@@ -257,19 +257,19 @@ pub(crate) async fn allowances(
 
     let market = &control.caller.market;
     let views = market
-        .read(freshness(request.stale), |economics, clock| {
-            economics.allowances().views(clock, &bidders)
+        .read(freshness(request.stale), |market_state, clock| {
+            market_state.allowances().views(clock, &bidders)
         })
         .await?;
     Ok(views)
 }
 
 /// Proposes a command. If a reservation stands in its way, the error names the holder.
-async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<EconomicsResponse> {
+async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<MarketResponse> {
     let result = control.caller.market.propose(command, None).await;
 
-    if let Err(ProposeError::Refused(ApplyError::Economics(error))) = &result
-        && let EconomicsError::Reservation(error) = error
+    if let Err(ProposeError::Refused(ApplyError::Market(error))) = &result
+        && let MarketError::Reservation(error) = error
         && let Some(number) = error.obstacle()
         && let Some(ReservationView { terms, holder, .. }) = find(control, number).await?
     {
@@ -285,8 +285,8 @@ async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<Ec
 async fn find(control: &Control, number: u64) -> ApiResult<Option<ReservationView>> {
     let market = &control.caller.market;
     let view = market
-        .read(Freshness::Linearizable, |economics, _| {
-            economics.reservations().view(number, clock::wall())
+        .read(Freshness::Linearizable, |market_state, _| {
+            market_state.reservations().view(number, clock::wall())
         })
         .await?;
     Ok(view)

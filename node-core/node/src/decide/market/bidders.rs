@@ -42,7 +42,7 @@ impl AuctionBidder {
         reap(&mut self.running);
 
         let soliciting =
-            self.market.read_local(|economics, _| economics.auctions().soliciting().clone());
+            self.market.read_local(|market_state, _| market_state.auctions().soliciting().clone());
         let Some(soliciting) = soliciting else { return };
 
         let count_before = self.tasks.len();
@@ -76,7 +76,7 @@ impl AuctionBidder {
         self.market.sealed_bids().delete_where(cluster, |auction| {
             // Without a Raft group, the state of the auction is unknown, so its opening is kept.
             self.market
-                .read_local(|economics, _| economics.auctions().has_closed(auction))
+                .read_local(|market_state, _| market_state.auctions().has_closed(auction))
                 .unwrap_or(false)
         });
     }

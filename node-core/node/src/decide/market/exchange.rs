@@ -1,13 +1,13 @@
 //! Access to the ledger and the auctions for commands, agents and tasks of this node.
 //!
-//! [`Market`] proposes commands to the Raft log, and reads `Economics`, the part of the cluster
+//! [`Market`] proposes commands to the Raft log, and reads `MarketState`, the part of the cluster
 //! state that holds the ledger and the auctions. Before it proposes an offer, it makes the checks
 //! that only the bidder's own node can make.
 
 use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
     market::{
-        Economics, EconomicsCommand, EconomicsResponse, Party,
+        MarketCommand, MarketResponse, MarketState, Party,
         allowance::AllowanceCommand,
         auction::{self, AuctionOffer, OfferTaken},
     },
@@ -37,7 +37,7 @@ pub(crate) enum TradingParty {
 
 /// Error of a market request.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum MarketError {
+pub(crate) enum ExchangeError {
     /// The proposal failed or was rejected.
     #[error(transparent)]
     Propose(#[from] ProposeError),
@@ -93,12 +93,12 @@ impl Market {
     /// See [`ProposeError`].
     pub async fn propose(
         &self,
-        command: impl Into<EconomicsCommand>,
+        command: impl Into<MarketCommand>,
         key: Option<IdempotencyKey>,
-    ) -> Result<EconomicsResponse, ProposeError> {
+    ) -> Result<MarketResponse, ProposeError> {
         let group = self.primitives.wait_for_group().await?;
         match group.propose(command.into(), key, PROPOSE_TIMEOUT).await? {
-            ApplyResponse::Economics(response) => Ok(response),
+            ApplyResponse::Market(response) => Ok(response),
             _ => Err(ProposeError::Unknown),
         }
     }
@@ -111,9 +111,9 @@ impl Market {
     pub async fn read<T>(
         &self,
         freshness: Freshness,
-        read: impl FnOnce(&Economics, u64) -> T,
+        read: impl FnOnce(&MarketState, u64) -> T,
     ) -> Result<T, ProposeError> {
-        self.read_all(freshness, |state, clock| read(state.economics(), clock)).await
+        self.read_all(freshness, |state, clock| read(state.market_state(), clock)).await
     }
 
     /// Reads the full replicated state and the Raft clock.
@@ -131,17 +131,17 @@ impl Market {
     }
 
     /// Reads the local replica; returns `None` without a Raft group.
-    pub(super) fn read_local<T>(&self, read: impl FnOnce(&Economics, u64) -> T) -> Option<T> {
+    pub(super) fn read_local<T>(&self, read: impl FnOnce(&MarketState, u64) -> T) -> Option<T> {
         let group = self.primitives.group().ok()?;
         let clock = group.raft_clock();
         let (value, _) =
-            group.read_local(|state| read(state.economics(), clock.max(state.clock())));
+            group.read_local(|state| read(state.market_state(), clock.max(state.clock())));
         Some(value)
     }
 
     /// Subscribes to applied market entries; returns `None` without a Raft group.
     pub(super) fn subscribe(&self) -> Option<tokio::sync::watch::Receiver<u64>> {
-        self.primitives.group().ok().map(|group| group.follow(StatePart::Economics))
+        self.primitives.group().ok().map(|group| group.follow(StatePart::Market))
     }
 
     pub(super) fn cluster(&self) -> Option<ClusterId> {
@@ -152,7 +152,7 @@ impl Market {
     pub(crate) async fn begin_allowance(&self) -> Result<(), ProposeError> {
         let account = Account::Owner(self.node());
         let has_allowance = self
-            .read_local(|economics, _| economics.allowances().contains(&account))
+            .read_local(|market_state, _| market_state.allowances().contains(&account))
             .unwrap_or(false);
 
         if !has_allowance {
@@ -165,7 +165,7 @@ impl Market {
     ///
     /// # Errors
     ///
-    /// [`MarketError`]. Missing capabilities and early reveals are rejected locally, before any
+    /// [`ExchangeError`]. Missing capabilities and early reveals are rejected locally, before any
     /// other node sees the offer.
     pub(crate) async fn offer(
         &self,
@@ -173,7 +173,7 @@ impl Market {
         number: u64,
         offer: AuctionOffer,
         key: Option<IdempotencyKey>,
-    ) -> Result<OfferTaken, MarketError> {
+    ) -> Result<OfferTaken, ExchangeError> {
         self.check_offer(party, number, &offer)?;
         if *party == TradingParty::Owner {
             self.begin_allowance().await?;
@@ -182,7 +182,7 @@ impl Market {
         let offers = vec![(party.party(), offer)];
         let response =
             self.propose(auction::AuctionCommand::Offer { auction: number, offers }, key).await?;
-        let EconomicsResponse::Auction(auction::AuctionResponse::Offered(mut results)) = response
+        let MarketResponse::Auction(auction::AuctionResponse::Offered(mut results)) = response
         else {
             return Err(ProposeError::Unknown.into());
         };
@@ -199,7 +199,7 @@ impl Market {
         commitment: [u8; 32],
         opening: Option<BidOpening>,
         key: Option<IdempotencyKey>,
-    ) -> Result<OfferTaken, MarketError> {
+    ) -> Result<OfferTaken, ExchangeError> {
         // The opening is stored first, because a bid cannot be revealed without it.
         if let Some(opening) = opening {
             let cluster = self.cluster().ok_or(ProposeError::NoLeader)?;
@@ -216,9 +216,9 @@ impl Market {
         party: &TradingParty,
         number: u64,
         offer: &AuctionOffer,
-    ) -> Result<(), MarketError> {
-        let rejection = self.read_local(|economics, _| {
-            let auction = economics.auctions().get(number)?;
+    ) -> Result<(), ExchangeError> {
+        let rejection = self.read_local(|market_state, _| {
+            let auction = market_state.auctions().get(number)?;
 
             if let Some(capability) = &auction.qualification.capability
                 && !party.is_capable(capability)

@@ -9,7 +9,7 @@ use std::time::Duration;
 use covey_cluster_logic::{
     cluster_state::StatePart,
     market::{
-        EconomicsCommand,
+        MarketCommand,
         reservation::{ReservationCommand, ReservationTarget, ReservationView, Reservations},
     },
 };
@@ -38,7 +38,7 @@ pub(crate) fn start(base: &Base, gateway: Gateway) {
 
 /// Runs the steward until the node stops.
 async fn run(base: Base, gateway: Gateway) {
-    let mut stewardship = base.stewardship(StatePart::Economics);
+    let mut stewardship = base.stewardship(StatePart::Market);
     loop {
         let pause = report_due(&base, &stewardship, &gateway).await;
 
@@ -52,7 +52,7 @@ async fn run(base: Base, gateway: Gateway) {
 
 /// Makes the due reports. Returns the time until the next check; `None` if no report is planned.
 async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -> Option<Duration> {
-    let schedule = stewardship.read_local(|state| state.economics().reservations().schedule());
+    let schedule = stewardship.read_local(|state| state.market_state().reservations().schedule());
     let Some(mut schedule) = schedule else {
         // The log may still be replaying. No change is signalled when that ends, so poll.
         return Some(MAX_CHECK_INTERVAL);
@@ -69,7 +69,7 @@ async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -
 
         let is_available = is_available(base, stewardship, gateway, view).await;
         let report = ReservationCommand::Report { reservation: view.reservation, is_available };
-        if let Err(error) = stewardship.propose(EconomicsCommand::from(report), None).await {
+        if let Err(error) = stewardship.propose(MarketCommand::from(report), None).await {
             tracing::debug!(reservation = view.reservation, %error, "report was not committed");
         }
     }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use covey_cluster_logic::{
     cluster_state::{ApplyError, Proposal, StatePart},
-    market::{EconomicsCommand, EconomicsError, auction, ledger},
+    market::{MarketCommand, MarketError, auction, ledger},
 };
 use covey_raft::{Primitives, ProposeError};
 use covey_runner::Host;
@@ -31,7 +31,7 @@ const MAX_CONCURRENT: usize = 64;
 pub(crate) fn start(base: &Base, sealed_bids: SealedBidStore) {
     let market = Market::new(Primitives::new(base.id, base.consensus.clone()), sealed_bids);
     base.supervise_with("market steward", market, |base, market| {
-        run(base.stewardship(StatePart::Economics), market, base.host)
+        run(base.stewardship(StatePart::Market), market, base.host)
     });
 }
 
@@ -58,7 +58,7 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
     const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
     let clock = stewardship.clock();
-    let due = stewardship.read_local(|state| state.economics().due(clock)).unwrap_or_default();
+    let due = stewardship.read_local(|state| state.market_state().due(clock)).unwrap_or_default();
     let own_actions = due.proposals.into_iter().filter(|(key, _)| stewardship.is_steward(key));
 
     let failed = stream::iter(own_actions)
@@ -75,18 +75,18 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
 }
 
 /// Proposes a due command. Returns `false` if the proposal must be repeated.
-async fn propose(stewardship: &Stewardship, command: EconomicsCommand) -> bool {
+async fn propose(stewardship: &Stewardship, command: MarketCommand) -> bool {
     let description = format!("{command:?}");
-    match stewardship.propose(Proposal::Economics(command), None).await {
+    match stewardship.propose(Proposal::Market(command), None).await {
         Ok(_) => true,
-        Err(ProposeError::Refused(ApplyError::Economics(refused))) => {
+        Err(ProposeError::Refused(ApplyError::Market(refused))) => {
             tracing::debug!(act = description, %refused, "due command was rejected");
 
             // The leader's clock may not have reached the deadline yet. Any other refusal is final.
             let is_too_early = matches!(
                 refused,
-                EconomicsError::Auction(auction::AuctionError::TooEarly { .. })
-                    | EconomicsError::Ledger(ledger::LedgerError::TooEarly { .. })
+                MarketError::Auction(auction::AuctionError::TooEarly { .. })
+                    | MarketError::Ledger(ledger::LedgerError::TooEarly { .. })
             );
             !is_too_early
         }

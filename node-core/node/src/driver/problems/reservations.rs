@@ -3,7 +3,7 @@
 //! The *holder* of a reservation is the user for whom the time is reserved. If that time was free
 //! and another user wants it, an auction called a *contest* decides who gets it.
 
-use covey_cluster_logic::market::Economics;
+use covey_cluster_logic::market::MarketState;
 use covey_node_logic::{
     Node,
     problems::{ProblemKind, ProblemView, Remedy},
@@ -15,10 +15,10 @@ use crate::serve::reservations::{format_local_time, member_name, target_name};
 /// Returns one problem for each holder who is outbid, about the oldest such contest.
 ///
 /// Every node reports it, so that a phone is notified even while the holder's computer is off.
-pub(super) fn problems(node: &Node, economics: &Economics) -> Vec<ProblemView> {
+pub(super) fn problems(node: &Node, market_state: &MarketState) -> Vec<ProblemView> {
     let mut problems: Vec<ProblemView> = Vec::new();
-    for (auction, holder) in economics.reservations().contested() {
-        problems.extend(contest_problem(node, economics, auction, holder));
+    for (auction, holder) in market_state.reservations().contested() {
+        problems.extend(contest_problem(node, market_state, auction, holder));
     }
 
     // The sort is stable, so the first contest of each holder is the one that remains.
@@ -30,11 +30,11 @@ pub(super) fn problems(node: &Node, economics: &Economics) -> Vec<ProblemView> {
 /// Returns the problem of `holder` if another user leads in the auction `number`.
 fn contest_problem(
     node: &Node,
-    economics: &Economics,
+    market_state: &MarketState,
     number: u64,
     holder: NodeId,
 ) -> Option<ProblemView> {
-    let auction = economics.auctions().get(number)?;
+    let auction = market_state.auctions().get(number)?;
     let leader = auction.leading_user()?;
     if leader == holder {
         return None;

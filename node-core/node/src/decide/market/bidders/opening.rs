@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use covey_cluster_logic::market::{
-    Economics, Party,
+    MarketState, Party,
     auction::{AuctionCommand, AuctionOffer, AuctionPhase},
 };
 use covey_runner::{AgentIdentity, Host};
@@ -45,8 +45,8 @@ pub(super) async fn reveal_all(market: Market, host: Host, auction: u64) {
 /// and without a Raft group.
 fn read_unrevealed(market: &Market, host: &Host, auction: u64) -> Option<Vec<UnrevealedBid>> {
     let agents = host.active_agents();
-    market.read_local(|economics, clock| {
-        unrevealed_bids(economics, auction, clock, market.node(), agents)
+    market.read_local(|market_state, clock| {
+        unrevealed_bids(market_state, auction, clock, market.node(), agents)
     })?
 }
 
@@ -64,13 +64,13 @@ struct UnrevealedBid {
 ///
 /// An empty list is not final, because an agent may restart or arrive during the phase.
 fn unrevealed_bids(
-    economics: &Economics,
+    market_state: &MarketState,
     number: u64,
     clock: u64,
     node: NodeId,
     agents: Vec<AgentIdentity>,
 ) -> Option<Vec<UnrevealedBid>> {
-    let auction = economics.auctions().get(number)?;
+    let auction = market_state.auctions().get(number)?;
     if auction.phase != AuctionPhase::Revealing {
         return None;
     }
@@ -84,7 +84,7 @@ fn unrevealed_bids(
     for (account, agent) in bidders {
         let Some(commitment) = auction.unrevealed_commitment(&account) else { continue };
 
-        let balance = economics.ledger().balance(&account);
+        let balance = market_state.ledger().balance(&account);
         let question = BidQuestion {
             auction: auction.view(number, clock, true),
             you: BidderAccount { account, balance },
@@ -120,7 +120,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use covey_cluster_logic::market::{
-        EconomicsCommand, ProposalOrigin,
+        MarketCommand, ProposalOrigin,
         auction::{AuctionQualification, AuctionTerms},
         ledger::LedgerCommand,
     };
@@ -145,20 +145,20 @@ mod tests {
         let seller = Party::Owner;
         let bidder = Party::Agent { name: name.clone(), epoch };
         let offers = vec![(bidder, AuctionOffer::Commit([7; 32]))];
-        let commands: [EconomicsCommand; 4] = [
+        let commands: [MarketCommand; 4] = [
             LedgerCommand::Issue { to, amount: Credits::ONE }.into(),
             AuctionCommand::Create { seller: seller.clone(), terms }.into(),
             AuctionCommand::Offer { auction: 1, offers }.into(),
             AuctionCommand::Close { auction: 1, seller }.into(),
         ];
-        let mut economics = Economics::default();
+        let mut market_state = MarketState::default();
         for command in commands {
             let origin = ProposalOrigin { number: 1, by: node, at: Wall(1), clock: 1 };
-            economics.apply(&origin, command, &mut Vec::new()).unwrap();
+            market_state.apply(&origin, command, &mut Vec::new()).unwrap();
         }
 
         let count = |agents| {
-            let unrevealed = unrevealed_bids(&economics, 1, 1, node, agents);
+            let unrevealed = unrevealed_bids(&market_state, 1, 1, node, agents);
             unrevealed.map(|unrevealed| unrevealed.len())
         };
 

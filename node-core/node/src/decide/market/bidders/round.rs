@@ -7,7 +7,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::market::{
-    EconomicsResponse, Party,
+    MarketResponse, Party,
     auction::{
         self, AuctionCommand, AuctionError, AuctionOffer, AuctionPhase, AuctionView, OfferTaken,
     },
@@ -99,8 +99,8 @@ impl BiddingAgents {
     fn refresh(&mut self, host: &Host) -> Option<AuctionView> {
         let view = self
             .market
-            .read_local(|economics, clock| {
-                let auction = economics.auctions().get(self.auction)?;
+            .read_local(|market_state, clock| {
+                let auction = market_state.auctions().get(self.auction)?;
                 if auction.phase != AuctionPhase::Open {
                     return None;
                 }
@@ -134,7 +134,7 @@ impl BiddingAgents {
         let calls = agents.iter().map(|agent| {
             let account = Account::Agent(agent.name.clone());
             let balance =
-                self.market.read_local(|economics, _| economics.ledger().balance(&account));
+                self.market.read_local(|market_state, _| market_state.ledger().balance(&account));
             let you = BidderAccount { account, balance: balance.unwrap_or_default() };
             let question = BidQuestion { auction: view.clone(), you };
             async move { answer::call_agent(host, agent, BID, &question, timeout).await }
@@ -205,7 +205,7 @@ impl BiddingAgents {
             let command = AuctionCommand::Offer { auction: self.auction, offers };
 
             match self.market.propose(command, None).await {
-                Ok(EconomicsResponse::Auction(auction::AuctionResponse::Offered(results))) => {
+                Ok(MarketResponse::Auction(auction::AuctionResponse::Offered(results))) => {
                     self.record_results(chunk, results);
                 }
                 Ok(_) => {}
@@ -248,8 +248,8 @@ impl BiddingAgents {
 
     /// Returns the current price or minimum bid.
     fn price(&self, view: &AuctionView) -> Option<Credits> {
-        let price = self.market.read_local(|economics, clock| {
-            let auction = economics.auctions().get(self.auction)?;
+        let price = self.market.read_local(|market_state, clock| {
+            let auction = market_state.auctions().get(self.auction)?;
             auction.rules.mechanism().current_price(clock)
         });
         price.flatten().or(view.min_bid)
