@@ -1,4 +1,8 @@
-//! Cuts sorted entries, and the chunks of large files, into pages.
+//! Builds the tree that represents a folder in the store.
+//!
+//! A tree consists of *pages*, each stored under its hash. *Leaves* list the folder's entries in
+//! path order, and *branches* list other pages. A large file's list of chunks, its *parts*, is
+//! split into pages in the same way.
 //!
 //! The hash of an item decides whether a page ends after that item. A change therefore affects only
 //! nearby pages, and all others keep their ids. This is a probabilistic B-tree, as in Noms and
@@ -31,7 +35,8 @@ const MAX_FAN_OUT: usize = 256;
 /// Average number of items in an inner page beyond the minimum. An inner page then has about 4 kB,
 /// and three levels cover a terabyte.
 const AVERAGE_EXTRA_ITEMS: u8 = 64;
-/// Maximum total length of the first paths in a branch, in bytes. A single path may have 4 kB.
+/// Maximum total length of the paths in a branch, in bytes. A branch lists the first path of each
+/// child, and a single path may have 4 kB.
 const MAX_BRANCH_SIZE: usize = 32 << 10;
 /// Maximum number of items that a root or a file entry lists directly. More items need a level of
 /// inner pages.
@@ -44,9 +49,9 @@ pub(crate) struct TreeBuilder<'a> {
     class: Class,
     /// Leaves that are complete.
     leaves: Vec<RecordedLeaf>,
-    /// Entries of the open leaf.
+    /// Entries of the *open* leaf, the one that is being filled.
     entries: Vec<Entry>,
-    /// Stamp of each of `entries`, by which the next scan recognises an unchanged file.
+    /// File metadata for each of `entries`, by which the next scan recognises an unchanged file.
     stamps: Vec<Option<Stamp>>,
     /// Estimated size of the open leaf, in bytes.
     size: usize,
@@ -85,6 +90,9 @@ impl<'a> TreeBuilder<'a> {
     }
 
     /// Stores the pages above the leaves. Returns the tree and its leaves.
+    ///
+    /// The root records the `agent` that the data belongs to and the attributes of the top
+    /// `folder`, if they are given.
     pub(crate) fn finish(
         mut self,
         agent: Option<Name>,
@@ -137,8 +145,8 @@ impl<'a> TreeBuilder<'a> {
         let totals = Totals::from_entries(&self.entries);
         let is_closed = is_closed(&self.entries);
 
-        // A copy of the entries spares the next scan from reading large files again if the stored
-        // leaf has been deleted by then.
+        // The next scan needs these entries to skip unchanged files, but the stored leaf may have
+        // been deleted by then. Keep a copy if the files would be expensive to read again.
         let is_large = totals.size >= LARGE_FILE_SIZE && self.class == Class::Data;
         let entries = if is_large { Some(self.entries.as_slice().into()) } else { None };
 
@@ -161,7 +169,7 @@ impl ContentStore {
         mut parts: Vec<Part>,
         class: Class,
     ) -> Result<FileContent, ContentError> {
-        // Such a file could be stored, but not read again.
+        // Reading refuses a file with too many repeated parts, so we must not store one.
         if has_too_many_repeats(&parts) {
             return Err(io::Error::other("it has too many zeros or repeated parts").into());
         }
@@ -216,8 +224,10 @@ pub(crate) fn is_closed(entries: &[Entry]) -> bool {
     entries.last().is_some_and(|last| ends_leaf(last, entries.iter().map(encoded_size).sum()))
 }
 
-/// Returns `true` if a leaf that has grown to `leaf_size` bytes ends after its entry `last`. The
-/// probability is proportional to the size of the entry.
+/// Returns `true` if a leaf that has grown to `leaf_size` bytes ends after its entry `last`.
+///
+/// The path's hash serves as a random draw. An entry of `n` bytes ends the leaf with probability
+/// `n / LEAF_SIZE`, so leaves have about `LEAF_SIZE` bytes whatever the size of their entries.
 fn ends_leaf(last: &Entry, leaf_size: usize) -> bool {
     // Skips the first byte of the hash, which `cut` uses for the boundaries of branches.
     let [_, low, high, ..] = path_hash(last.path.as_bytes());

@@ -22,7 +22,8 @@ pub enum ContentError {
         /// Quota, in bytes.
         quota: u64,
     },
-    /// The free space of the volume is down to its reserve. Remedy: delete other files.
+    /// The write would use disk space that Covey leaves free (the *reserve*). Remedy: delete other
+    /// files.
     #[error("the disk is almost full: Covey leaves its last {} MiB free", reserve >> 20)]
     Reserve {
         /// Size of the reserve, in bytes.
@@ -31,7 +32,7 @@ pub enum ContentError {
     /// The tree, or a part of it, is not in this store: fetch it from a member that has it.
     #[error("the content {0} is not completely on this node")]
     Missing(ContentId),
-    /// The bytes of an object do not have the stated hash, or do not decode as the expected page.
+    /// An object's bytes do not match the hash that is its id, or are not the expected page.
     #[error("the object {0} is damaged")]
     Corrupt(ObjectId),
     /// The path leaves the folder, occurs twice, names a pipe or a device, or is invalid on Windows.

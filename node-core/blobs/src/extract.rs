@@ -12,12 +12,13 @@ use std::{
 use covey_os::folder;
 use tar::Archive;
 
-/// Writes the files and links of a tar archive that have one of the relative `paths` to the
-/// existing folder `target`, and syncs them. Returns their size in bytes. Reading ends with the
-/// last path.
+/// Extracts the files and links with the given relative `paths` from a tar archive into the
+/// existing folder `target`, and syncs them. Returns their size in bytes. Stops reading as soon as
+/// all paths are found.
 ///
-/// Listed folders are created if any file is, because a database needs even its empty ones.
-/// Paths that are not UTF-8 are always selected, because a list in JSON cannot name them.
+/// If at least one file is extracted, the folders in `paths` are created too, because a database
+/// may not start without its empty folders. Entries whose names are not UTF-8 are extracted without
+/// being listed, because the list comes from JSON, which cannot express such names.
 ///
 /// # Errors
 ///

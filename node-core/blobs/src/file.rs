@@ -31,13 +31,14 @@ const AVERAGE_CHUNK_SIZE: usize = 64 << 10;
 /// Maximum size of a file that is stored inside its leaf, in bytes. A separate object would cost a
 /// disk block, a sync and a request.
 pub(crate) const MAX_INLINE: usize = 4 << 10;
-/// Maximum number of parts of a file that repeat earlier ones: a tebibyte of zeros. Repeated pages
-/// multiply on each level, so without a limit a few of them could fill the memory.
+/// Maximum number of parts that repeated sections may add to a file; enough for a tebibyte of
+/// zeros. A crafted file could list the same section many times on every level, like a zip bomb, so
+/// without a limit a few pages could fill the memory.
 pub(crate) const MAX_REPEATED_PARTS: usize = 1 << 22;
 /// One file system block of zeros. A block is the smallest possible hole.
 const ZEROS: [u8; 4 << 10] = [0; 4 << 10];
 
-/// Part of a stored file.
+/// Piece of a stored file's content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FileChunk {
     /// All bytes of a small file.
@@ -72,7 +73,8 @@ struct BlockRun {
 }
 
 impl ContentStore {
-    /// Returns the parts of the file at `path` in a tree, in their order. Needs no chunks.
+    /// Lists the chunks of the file at `path` in a tree, in order. This works even if the chunks
+    /// themselves have not been downloaded.
     ///
     /// # Errors
     ///
@@ -95,7 +97,7 @@ impl ContentStore {
         Ok(chunks)
     }
 
-    /// Stores the content of a file.
+    /// Stores the content of a file. `class` is the eviction policy for its chunks.
     pub(crate) fn put_file(
         &self,
         mut source: impl Read,
@@ -196,7 +198,8 @@ impl ContentStore {
     /// Writes chunks to their offsets in `file`. Blocks of zeros become holes, because a sparse
     /// file, such as the disk of a virtual machine, may be larger than the disk of this node.
     ///
-    /// If the `path` of the file is given, the writes leave the reserve of its disk free.
+    /// If the file's `path` is given, we check the free space on its disk whenever the file grows,
+    /// and fail rather than fill the disk. With `None`, the caller must check the space.
     pub(crate) fn write_chunks(
         &self,
         chunks: &[PlacedChunk],

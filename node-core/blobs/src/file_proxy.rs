@@ -52,38 +52,42 @@ pub struct FileProxy {
 #[derive(Debug)]
 pub(crate) struct ProxySession {
     channel: Channel,
-    /// Canonical path of the folder, which is sent with every request.
+    /// Canonical path of the folder. It is sent with every request.
     folder: Bytes,
 }
 
-/// Operation on the folder whose absolute path is sent with it.
+/// Operation that the node asks of the proxy. It applies to the folder of the `ProxySession`.
 #[derive(Debug, Serialize, Deserialize)]
 enum Request {
     /// Lists all files that match none of the glob patterns.
     Walk { exclude: Vec<String> },
     /// Opens an entry for reading.
     Open { path: TreePath, kind: StatKind },
-    /// Gives each of the files its owner.
+    /// Changes the owner of each listed file.
     SetOwners(Vec<(TreePath, FileOwner)>),
-    /// Gives all files to the user of the node.
+    /// Makes the node's user the owner of all files.
     Reclaim,
     /// Moves files into the folder with the canonical path `to`.
     Move { to: Bytes, selection: FileSelection },
-    /// Works on files elsewhere on the computer, whose open root folder is sent along.
+    /// Works on files elsewhere on the computer. The node attaches its file descriptor for `/`.
     Outside(OutsideRequest),
 }
 
 /// Result of a request.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Response {
-    /// Files, each with the first path of its hard links.
+    /// Result of a walk.
     Listed {
+        /// Device and inode of the folder as the proxy sees it; `None` for outside files.
         folder: Option<FileId>,
+        /// The `path`, `stat` and `same_as` fields of each `DiskEntry`.
         files: Vec<(TreePath, Stat, Option<TreePath>)>,
     },
-    /// The descriptor of a regular file is sent along.
+    /// The entry is open. For a regular file, its descriptor is attached to the message.
     Opened {
+        /// Names and values of the extended attributes.
         extended: Vec<(Bytes, Bytes)>,
+        /// Target, if the entry is a symbolic link.
         target: Option<Bytes>,
     },
     /// The entry to open no longer exists.
@@ -91,6 +95,7 @@ pub(crate) enum Response {
     Done,
     Failed(String),
     Moved {
+        /// `false` if any file had to stay behind.
         is_complete: bool,
     },
     Probed(PathProbe),
@@ -112,8 +117,8 @@ impl FileProxy {
         Channel::connect(&self.root).is_ok()
     }
 
-    /// Gives `folder` and all files in it to the owner of the proxy's root, who may then change and
-    /// delete them.
+    /// Makes the node's user the owner of `folder` and of all files in it, so that the node can
+    /// change and delete them.
     ///
     /// # Errors
     ///
@@ -122,8 +127,8 @@ impl FileProxy {
         self.session(folder)?.call(&Request::Reclaim).map(drop)
     }
 
-    /// Gives the files of `folder`, to which the tree `id` was written, the owners that the tree
-    /// records. The folder and its direct entries keep their owner, so that the node can manage them.
+    /// Sets the file owners that the tree `id` records, after that tree was restored to `folder`.
+    /// The folder and its direct entries keep their owner, so that the node can still manage them.
     ///
     /// # Errors
     ///
@@ -179,7 +184,8 @@ impl FileProxy {
 }
 
 impl ProxySession {
-    /// Lists the folder, as [`walk`](crate::walk::walk) does; `handle` is the same folder.
+    /// Lists the folder, as [`walk`](crate::walk::walk) does. `handle` is the node's own handle to
+    /// the folder, against which we check that the proxy has listed the right one.
     pub(crate) fn walk(
         &self,
         handle: &FolderHandle,
@@ -205,7 +211,7 @@ impl ProxySession {
         response.into_entry(kind, file)
     }
 
-    /// Performs a request below the open `root` of the computer.
+    /// Performs a request for outside files. `root` is the node's file descriptor for `/`.
     pub(crate) fn call_outside(
         &self,
         root: &File,
@@ -238,7 +244,7 @@ impl ProxySession {
 }
 
 impl Response {
-    /// Describes an open entry.
+    /// Splits an open entry into a response and the file descriptor to attach to it.
     pub(crate) fn opened(OpenEntry { extended, source }: OpenEntry) -> (Self, Option<File>) {
         let (target, file) = match source {
             Source::Link(target) => (Some(target), None),
@@ -267,8 +273,8 @@ impl Response {
     }
 }
 
-/// Wraps a fault of the proxy. The kind of the error is dropped, so that no scan takes a missing
-/// proxy for a vanished file.
+/// Wraps a failure of the proxy itself. The error kind is dropped on purpose: a missing socket
+/// gives `NotFound`, from which a scan would conclude that the file it asked for was deleted.
 fn proxy_error(error: impl std::fmt::Display) -> io::Error {
     io::Error::other(format!("the proxy for the files of containers failed: {error}"))
 }

@@ -1,8 +1,9 @@
 //! Stores new versions of large files, and chunks only their changed parts again.
 //!
-//! A program is paused until the last changes of its data folder are read. All CPUs compare the
-//! chunks of a large file with their hashes, which takes a fraction of the time of cutting the file
-//! again.
+//! A program stays paused while a snapshot reads its latest changes, so this has to be fast.
+//! Cutting a large file into chunks is slow, because each boundary depends on the one before. So we
+//! first check, on all CPUs, which chunks of the previous version are still at their offsets, and
+//! cut only the ranges between them.
 
 use std::{
     collections::BTreeMap,
@@ -66,8 +67,8 @@ impl ContentStore {
         }
     }
 
-    /// Returns, by offset, the chunks of `previous_parts` that chunking the file again would find
-    /// at the same offsets.
+    /// Returns the chunks of the previous version that can be reused, by offset. A chunk qualifies
+    /// only if cutting the whole file again would produce it too.
     fn unchanged_chunks(
         &self,
         file: &File,
@@ -82,8 +83,8 @@ impl ContentStore {
 
         let size = file.metadata()?.len();
         if size != previous_parts.size() {
-            // The last chunk ended at the old end of the file, and not at a content-defined
-            // boundary.
+            // The last chunk ended only because the file did. With another file size, it would be
+            // cut elsewhere.
             previous_chunks.pop();
         }
 

@@ -1,8 +1,13 @@
-//! Sizes and uses of the stored objects, and counts of the references from kept trees.
+//! In-memory index of the stored objects, with their sizes, last uses and reference counts.
 //!
-//! A tree is *kept* while an owner lists it, and so is every object that it refers to. The store
-//! asks the index which objects it may evict, and which objects kept trees lack. The index exists
-//! only in memory, and is rebuilt from the disk after a start.
+//! An object is either a chunk of a file, or a *page*: a node of the Merkle tree that describes a
+//! folder. An *inner* page refers to further objects. A tree is *kept* (protected from eviction)
+//! while an owner lists it, and so is every object that it refers to. The store asks the index
+//! which objects it may evict, and which objects kept trees lack. The index is rebuilt from the
+//! disk after a start.
+//!
+//! `last_use` and `before` are not times, but values of a counter that the store increments
+//! whenever it uses an object.
 //!
 //! The references of a page are counted once, however many kept trees share the page. The cost of
 //! keeping or releasing a tree is thus proportional to its difference from the other kept trees.
@@ -18,8 +23,8 @@ use covey_types::{ContentId, content::ObjectId};
 
 use crate::page::{Reference, ReferenceKind};
 
-/// Length of the name of a shard folder: the first byte of the hashes of its objects, in
-/// hexadecimal.
+/// Length of a shard's name. Objects are spread over subfolders (*shards*), which are named after
+/// the first two hex digits of the hash.
 pub(crate) const SHARD_LEN: usize = 2;
 
 /// In-memory index of the objects on the disk.
@@ -42,8 +47,8 @@ pub(crate) struct Index {
     pub(crate) owners: BTreeMap<String, Vec<ContentId>>,
 }
 
-/// Eviction policy of an object that no owner keeps. An object that is used with several classes
-/// gets the greatest.
+/// Eviction policy for an object that is not kept. If an object is used with several classes, the
+/// one that is declared last wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Class {
     /// Downloaded, or found on the disk at startup. Treated like `Cached`, because an interrupted
@@ -73,8 +78,8 @@ struct StoredObject {
 /// Inner page that belongs to a kept tree.
 #[derive(Debug, Default)]
 struct KeptPage {
-    /// Number of references to the object as a page. Counted apart from those of the object,
-    /// because a chunk of a file may have the same bytes.
+    /// Number of references that use the object as a page. This can be less than the object's own
+    /// count, because a file's chunk may happen to have the same bytes, and so the same id.
     references: u32,
     /// Objects that the page refers to; `None` until the page could be read.
     children: Option<Box<[Reference]>>,
@@ -88,7 +93,7 @@ struct ObjectFile {
     size: u64,
 }
 
-/// References to one object that a simulated release has removed.
+/// Number of references to one object that `freed_by` has pretended to release so far.
 #[derive(Default)]
 struct ReleasedReferences {
     as_object: u32,
@@ -96,8 +101,8 @@ struct ReleasedReferences {
 }
 
 impl Index {
-    /// Initial value of the use counter. Lower values are for the objects found at startup, which
-    /// get them in the order of their file times.
+    /// Initial value of the use counter. The objects found at startup are numbered from 0, oldest
+    /// file first, so that they all count as older than any use in this run.
     pub(crate) const FIRST_USE: u64 = 1 << 32;
 
     /// Reads the names and sizes of all objects.
@@ -308,9 +313,10 @@ impl Index {
     /// Removes one reference from each of `trees`, and recursively from the children of pages that
     /// are no longer kept.
     ///
-    /// Children inherit the last use of their page, because operations touch a kept page without
-    /// descending into it.
+    /// An operation marks a kept page as used without visiting its children. So we pass the page's
+    /// last use down here; otherwise the children could be evicted while the operation needs them.
     pub(crate) fn release(&mut self, trees: &[ContentId]) {
+        // Each reference is paired with its parent's last use. A root has no parent, and gets 0.
         let mut pending: Vec<_> = trees.iter().map(|id| (Reference::root(*id), 0)).collect();
 
         while let Some((Reference { id, kind }, parent_use)) = pending.pop() {
@@ -343,8 +349,8 @@ impl Index {
         }
     }
 
-    /// Returns the bytes that a [`release`](Self::release) of each list of trees in turn would make
-    /// evictable. Objects that were used since `before` do not count.
+    /// Simulates calling [`release`](Self::release) with each of `steps` in turn, and returns how
+    /// many bytes each step would make evictable. Objects used since `before` do not count.
     pub(crate) fn freed_by(&self, steps: &[Vec<ContentId>], before: u64) -> Vec<u64> {
         // The counts carry over between steps, because an object that several steps share is freed
         // only by the last of them.
@@ -385,8 +391,8 @@ impl Index {
         sizes
     }
 
-    /// Returns the children of a kept page, for a search for missing objects. The list is empty if
-    /// all kept trees are complete, because there is nothing to search for.
+    /// Returns the children of a kept page that a search for missing objects still has to check.
+    /// If no kept tree lacks anything, the list is empty, so the search skips the whole subtree.
     ///
     /// Returns `None` if the page is not kept, or could not be read yet.
     pub(crate) fn unchecked_references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
@@ -400,7 +406,8 @@ impl Index {
             return Vec::new();
         }
 
-        // Only missing objects and inner pages can lie on the way from a missing object to a root.
+        // Maps children to their parents. The walk below visits only missing objects and inner
+        // pages, so all other children are left out.
         let mut parents = BTreeMap::<ObjectId, Vec<ObjectId>>::new();
         for (id, page) in &self.pages {
             let Some(children) = &page.children else { continue };

@@ -1,9 +1,9 @@
 //! Content store of a node: folders and files as chunks, each stored once under its hash.
 //!
-//! A file is cut into chunks at offsets that its bytes determine (`FastCDC`), so that versions of a
-//! file share most chunks. The sorted list of a folder's files is cut into pages in the same
-//! manner, and so is the list of these pages, up to a root (a Merkle tree). Pages are objects like
-//! chunks, and the hash of the root identifies the folder as a whole.
+//! A file is cut into chunks by content-defined chunking (`FastCDC`), so that versions of a file
+//! share most chunks. The sorted list of a folder's files is cut into *pages* in the same way, and
+//! so is the list of these pages, until a single root page remains (a Merkle tree). Chunks and
+//! pages are both stored as *objects*, and the root's hash identifies the folder as a whole.
 //!
 //! # Terms
 //!
@@ -41,7 +41,8 @@
 //!   scan reads no file outside of its folder. Both hold while a program changes the folder.
 //! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
 //! - **O6 In place.** An update of a place follows no link, not even in the path of the place, and
-//!   enters no other file system. It deletes and overwrites only files of the scan before it.
+//!   enters no other file system. It deletes or overwrites a file only if the preceding scan has
+//!   saved it.
 //!
 //! Objects without an owner are not synced. A power failure may damage the newest ones, which O1
 //! then detects.

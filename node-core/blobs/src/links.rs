@@ -1,7 +1,7 @@
-//! Finds the symbolic links of a tree behind which there may be data that the tree lacks.
+//! Finds symbolic links that point out of a data folder, to data that its snapshots miss.
 //!
-//! A snapshot stores a link, but not the files that it leads to. Only the text of a link is
-//! examined, because its target may be on a disk that is absent or hangs.
+//! A snapshot stores a link, but not the files that it leads to. We look only at the link's target
+//! path, and never open it, because it may be on a disk that is unplugged or hangs.
 
 use std::{
     collections::BTreeMap,
@@ -17,7 +17,8 @@ use crate::{
     path::system_name,
 };
 
-/// Folders of installed software, to which virtual environments and the like have links.
+/// Folders of installed software. Links into them, as in a Python virtual environment, are no sign
+/// of missed data.
 const SOFTWARE_FOLDERS: [&str; 8] = [
     "/etc/ssl",
     "/lib",
@@ -29,16 +30,16 @@ const SOFTWARE_FOLDERS: [&str; 8] = [
     "/usr/share",
 ];
 
-/// Search for links that lead out of one folder. It remembers the result for each leaf, so that
-/// searching the next snapshot reads only the leaves that have changed.
+/// Search for links that lead out of one folder. It caches the result for each leaf (a page of the
+/// tree's file list), so that searching the next snapshot reads only the leaves that have changed.
 #[derive(Debug, Default)]
 pub struct LinkSearch {
     links_by_leaf: BTreeMap<ObjectId, Vec<PathBuf>>,
 }
 
 impl LinkSearch {
-    /// Returns the paths of the links in `tree` that lead out of `folder`, the absolute path of its
-    /// files. Links to programs, sockets and the system are left out.
+    /// Returns the paths of the links that lead out of `folder`, according to its snapshot `tree`.
+    /// `folder` must be absolute. Links to programs, sockets and system files are left out.
     ///
     /// # Errors
     ///
@@ -52,7 +53,7 @@ impl LinkSearch {
         let _guard = store.guard();
         let real_folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
 
-        // Leaves that this tree no longer has are forgotten.
+        // The cache is rebuilt, which drops the leaves that this tree no longer has.
         let mut known = mem::take(&mut self.links_by_leaf);
         let mut paths = Vec::new();
         for leaf in store.leaves(&store.root(tree)?)? {

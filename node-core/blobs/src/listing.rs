@@ -1,7 +1,8 @@
 //! Lists the files of a tree, and the differences between two trees.
 //!
-//! All of this reads only the pages of a tree, and none of its chunks. A leaf that two trees share
-//! has the same id in both, so a comparison skips it unread.
+//! A tree is a stored folder. Its file list is split into pages called *leaves*, and nothing here
+//! needs the chunks with the files' contents. A leaf that two trees share has the same id in both,
+//! so a comparison skips it without reading it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +21,7 @@ use crate::{
 /// File, folder or link in a tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileInfo {
-    /// Path relative to the root; any bytes.
+    /// Path relative to the root; not necessarily UTF-8.
     pub path: PathBuf,
     pub kind: FileKind,
     /// Size of a file in bytes; 0 for folders and links.
@@ -130,7 +131,7 @@ impl ContentStore {
     }
 
     /// Returns the changes from the tree `before` to the tree `after`, in the order of their paths.
-    /// As in the digest, attributes do not count. Reads only leaves that differ, and no chunks.
+    /// Changes to attributes, such as times and modes, are ignored. Reads only leaves that differ.
     ///
     /// # Errors
     ///
@@ -174,7 +175,8 @@ impl ContentStore {
     ) -> Result<bool, ContentError> {
         let _guard = self.guard();
         let modes = self.compare_leaves(before, after, |entry| {
-            // Links and the root have no time, and a restore does not keep their modes.
+            // A restore does not keep the modes of links and of the root, so these get `None` and
+            // are not compared. We recognize them by their missing modification time.
             let has_time = entry.attributes.modified.is_some();
             if has_time { Some(entry.attributes.mode & 0o777) } else { None }
         })?;
@@ -191,7 +193,7 @@ impl ContentStore {
         Ok(false)
     }
 
-    /// Returns the `paths` at or below which two trees differ, even if only in an attribute.
+    /// Returns those `paths` under which anything differs between two trees, even an attribute.
     ///
     /// # Errors
     ///

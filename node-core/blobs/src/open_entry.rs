@@ -27,7 +27,7 @@ pub(crate) enum Source {
     /// Target of a symbolic link.
     Link(Bytes),
     File(File),
-    /// Copy of a small file, taken when its folder was frozen.
+    /// Bytes of a small file, copied while the program was paused for a snapshot.
     Bytes(Vec<u8>),
 }
 

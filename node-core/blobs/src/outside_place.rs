@@ -19,7 +19,7 @@ use crate::{
 pub struct PathProbe {
     /// Path without symbolic links.
     pub path: PathBuf,
-    /// Symbolic links on the way there, each with the user that owns it.
+    /// Symbolic links that were followed to get to `path`, each with its owner's user id.
     pub links: Vec<(PathBuf, u32)>,
     /// User that owns the entry; for a missing path, the owner of the nearest folder.
     pub owner: u32,
@@ -30,7 +30,7 @@ pub struct PathProbe {
     pub files: u64,
     /// `false` if the count stopped at its limit.
     pub is_complete: bool,
-    /// `f_fsid` of the file system that has the entry, or else the nearest folder.
+    /// Id (`f_fsid`) of the file system. For a missing path, the nearest folder above it counts.
     pub file_system: u64,
     /// Free space on that file system.
     pub(crate) free_bytes: u64,
@@ -52,16 +52,17 @@ pub enum PathKind {
     Special,
 }
 
-/// Folder or file of this computer that stands for one path of a data folder.
+/// Folder or file elsewhere on this computer that snapshots treat as part of a data folder.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct OutsidePlace {
-    /// Path in the tree.
+    /// Path under which the place appears in the tree, that is, in a snapshot.
     pub(crate) key: TreePath,
-    /// State at the last check. An operation that finds another folder or disk fails.
+    /// State on the disk at the last check. Operations fail if the folder or its disk has been
+    /// replaced since.
     pub(crate) probe: PathProbe,
     /// Paths in the tree at which other file systems are mounted.
     pub(crate) inner_mounts: Vec<TreePath>,
-    /// Paths in the tree that may be written, with all below them.
+    /// Paths in the tree that a restore may write to, including everything below them.
     pub(crate) writable: Vec<TreePath>,
 }
 
@@ -74,8 +75,9 @@ impl PathProbe {
 }
 
 impl OutsidePlace {
-    /// Puts the probed folder or file at `data_path`. `writable` has paths in the data folder, and
-    /// `mount_points` has the mount points of all file systems of the computer.
+    /// Creates a place that makes the probed folder or file appear at `data_path` in snapshots.
+    /// `data_path` and `writable` are relative to the data folder. `mount_points` lists all mount
+    /// points of the computer.
     ///
     /// # Errors
     ///
@@ -118,8 +120,8 @@ impl OutsidePlace {
         !self.writable.is_empty()
     }
 
-    /// Returns `true` if a path of a [`file_group`](crate::ContentStore::file_group) lies in this
-    /// place, and nothing at or below it may be written.
+    /// Returns `true` if `path` lies in this place and is entirely read-only, so that it cannot be
+    /// restored. `path` is encoded as [`file_group`](crate::ContentStore::file_group) returns it.
     #[must_use]
     pub fn protects(&self, path: &[u8]) -> bool {
         let path = TreePath::from_bytes(path);

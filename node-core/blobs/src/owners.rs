@@ -1,8 +1,12 @@
 //! Owners of trees: durable lists of the trees that the store keeps.
 //!
-//! An *owner* is a name, such as `data/db`, under which a part of the node protects trees from
-//! eviction (O3). Each owner has one file with its name and its trees. The reference counts of the
-//! index are rebuilt from these files after a start.
+//! A tree is a stored folder, such as a snapshot. To protect trees from eviction, a part of the
+//! node *keeps* them under a name such as `data/db`, their *owner* (unrelated to Unix file owners).
+//! Each owner has one file with its name and its trees. After a start, the index rebuilds its
+//! reference counts from these files.
+//!
+//! An owner's file is written only after all objects of its trees are synced, so that it never
+//! names data that a power failure has lost (invariant O5 in the crate docs).
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -27,8 +31,8 @@ const OWNERS_FOLDER: &str = "owners";
 impl ContentStore {
     /// Protects `trees` from eviction on behalf of `owner`, and replaces the owner's previous list.
     ///
-    /// On return, the trees and the list survive a power failure (O5). Only objects that are in no
-    /// kept tree yet are read and synced.
+    /// On return, the trees and the list survive a power failure. Objects that already belong to a
+    /// kept tree are not read or synced again.
     ///
     /// # Errors
     ///
@@ -92,7 +96,8 @@ impl ContentStore {
         owners
     }
 
-    /// Ends the effect of [`keep`](Self::keep).
+    /// Deletes the list that `owner` has passed to [`keep`](Self::keep), so that it no longer
+    /// protects its trees from eviction.
     ///
     /// # Errors
     ///
@@ -149,8 +154,8 @@ impl ContentStore {
 
             match wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path)?) {
                 Ok((owner, trees)) => {
-                    // The objects were synced before the list was written (O5), so no power failure
-                    // has damaged them.
+                    // The objects were synced before the list was written, so no power failure can
+                    // have damaged them.
                     for id in self.retain(index, &trees) {
                         index.mark_synced(&id);
                         index.mark_verified(&id);
@@ -177,7 +182,8 @@ impl ContentStore {
     fn retain(&self, index: &mut Index, trees: &[ContentId]) -> Vec<ObjectId> {
         let mut unsynced = Vec::new();
         for tree in trees {
-            // The objects of a tree that is kept already have their class, so its root is not read.
+            // The root page tells us the eviction policy (`Class`). If the tree is kept already,
+            // its objects have their policy, so we skip that read; `Unknown` changes nothing.
             let root_id = ObjectId::from(*tree);
             let is_new = index.unchecked_references(&root_id).is_none();
             let class =
@@ -196,7 +202,7 @@ impl ContentStore {
         Self::agent_of(&bytes).is_some()
     }
 
-    /// Syncs the `unsynced` objects, and only then writes the owner's list of `trees` (O5).
+    /// Syncs the `unsynced` objects, and only then writes the owner's list of `trees`.
     fn make_durable(
         &self,
         owner: &str,
@@ -232,8 +238,8 @@ impl ContentStore {
         for id in objects {
             match &result {
                 Ok(()) => index.mark_synced(id),
-                // The system reports a failed write only once, so a second sync would succeed
-                // without the bytes.
+                // Retrying is not safe: the system reports a failed write only once, so a second
+                // sync would succeed although the bytes never reached the disk.
                 Err(_) => index.remove(id),
             }
         }
@@ -246,7 +252,7 @@ impl ContentStore {
         if !owners.is_dir() {
             folder::create_private(&owners)?;
 
-            // Before the first owner, the folder of the store itself may not be durable yet.
+            // This is the first owner, so the store's own folder may never have been synced.
             let parent = self.0.folder.parent().filter(|parent| parent.is_dir());
             disk::sync_paths(&self.0.folder, parent.map(PathBuf::from).as_slice())?;
         }

@@ -48,7 +48,7 @@ pub(crate) struct Child {
     pub(crate) id: ObjectId,
     /// Smallest path in the subtree of the child.
     pub(crate) first: TreePath,
-    /// `false` for a leaf that contains all bytes of its files.
+    /// `false` for a leaf whose files are all inline, so that it refers to no other objects.
     pub(crate) has_references: bool,
 }
 
@@ -69,7 +69,7 @@ pub(crate) struct Attributes {
     pub(crate) modified: Option<i64>,
     /// Owner of the file; recorded only in data folders.
     pub(crate) owner: Option<FileOwner>,
-    /// Extended attributes, in the order of their names.
+    /// Extended attributes as (name, value) pairs, sorted by name.
     pub(crate) extended: Vec<(Bytes, Bytes)>,
 }
 
@@ -120,7 +120,7 @@ pub(crate) struct Part {
     pub(crate) length: u64,
 }
 
-/// Object that a page or an owner needs.
+/// Edge in the graph of objects. These are counted to find out which objects may be evicted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Reference {
     pub(crate) id: ObjectId,
@@ -131,9 +131,9 @@ pub(crate) struct Reference {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ReferenceKind {
     Chunk,
-    /// Leaf without references.
+    /// Leaf whose files are all inline.
     Leaf,
-    /// Page that refers to further objects.
+    /// Any page that refers to further objects, including a leaf that refers to chunks.
     Inner,
 }
 

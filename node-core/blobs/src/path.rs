@@ -1,8 +1,8 @@
 //! Paths in a tree: byte strings that sort in the order of a depth-first walk.
 //!
 //! A path has the same encoding on every system, and its names need not be UTF-8. A tree from
-//! another member may contain any bytes, so its paths are checked before they are used on the disk
-//! (O4).
+//! another member may contain a path such as `../x`, so paths are checked before they are used on
+//! the disk (invariant O4 in the crate docs).
 
 use std::{
     ffi::OsStr,
@@ -17,8 +17,8 @@ use crate::ContentError;
 /// Separator between the names in a path. It sorts before every byte of a name, so that the
 /// contents of a folder directly follow the folder.
 const SEPARATOR: u8 = 0;
-/// Ends of the names of the files that SQLite and `DuckDB` keep beside a database (SQLite, *How To
-/// Corrupt An SQLite Database File*, 1.4).
+/// Suffixes of the *journals* that SQLite and `DuckDB` keep beside a database. A database and its
+/// journals must stay together (SQLite, *How To Corrupt An SQLite Database File*, 1.4).
 const JOURNAL_SUFFIXES: [&str; 4] = ["-journal", "-shm", "-wal", ".wal"];
 
 /// Byte vector that is serialized as one byte string, and not element by element.
@@ -30,7 +30,7 @@ pub(crate) struct Bytes(pub(crate) Vec<u8>);
 pub(crate) struct TreePath(Bytes);
 
 /// Validator for the paths of a tree, in order. Each path must be unique, and its parent must be a
-/// folder of the tree, not a link (O4).
+/// folder of the tree. If the parent could be a link, a restore would write wherever it points.
 #[derive(Debug, Default)]
 pub(crate) struct PathCheck {
     /// Folders that lead to the previous path, the outermost first.
@@ -66,7 +66,7 @@ impl TreePath {
         Self(Bytes([self.as_bytes(), separator, name.as_encoded_bytes()].concat()))
     }
 
-    /// Returns the path of `rest`, which is not the root, below this folder.
+    /// Appends the path `rest`, which must not be empty, to this path.
     pub(crate) fn concat(&self, rest: &Self) -> Self {
         let separator: &[u8] = if self.is_root() { &[] } else { &[SEPARATOR] };
         Self(Bytes([self.as_bytes(), separator, rest.as_bytes()].concat()))
@@ -88,7 +88,8 @@ impl TreePath {
         Self::from_bytes(parent)
     }
 
-    /// Returns the path of the database, if this is named like a journal.
+    /// Returns the database that this journal belongs to, such as `app.db` for `app.db-wal`; `None`
+    /// if this path is not named like a journal.
     pub(crate) fn database(&self) -> Option<Self> {
         let stem = JOURNAL_SUFFIXES
             .into_iter()
@@ -116,7 +117,7 @@ impl TreePath {
         self.is_root() || matches!(rest, Some([] | [SEPARATOR, ..]))
     }
 
-    /// Returns the path in the form of the system.
+    /// Converts this to a relative path of the operating system.
     pub(crate) fn to_path(&self) -> PathBuf {
         self.names().map(system_name).collect()
     }
@@ -175,7 +176,8 @@ impl PathCheck {
         Ok(())
     }
 
-    /// Returns the folders that lead to the next path and were not admitted, the outermost first.
+    /// Returns the folders above `path` that were not passed to `admit`, the outermost first. There
+    /// are such folders if the caller has skipped a part of the tree.
     pub(crate) fn missing_folders(&mut self, path: &TreePath) -> Vec<TreePath> {
         self.leave_folders(path);
 
@@ -255,7 +257,7 @@ pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
     <OsStr as std::os::unix::ffi::OsStrExt>::from_bytes(bytes).into()
 }
 
-/// Returns a name or a path with these bytes, as far as they are UTF-8.
+/// Returns a name or a path with these bytes. Invalid UTF-8 is replaced.
 #[cfg(not(unix))]
 pub(crate) fn system_name(bytes: &[u8]) -> PathBuf {
     String::from_utf8_lossy(bytes).into_owned().into()

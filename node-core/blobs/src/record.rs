@@ -1,7 +1,9 @@
 //! Records of the last known state of folders.
 //!
-//! A record lists the leaves of a folder's last tree, with a *stamp* for each file: a hash of its
-//! path and metadata. A scan or an update skips every file whose stamp still matches the record.
+//! A *scan* reads a folder into a stored tree, and an *update* writes a tree to a folder. Both
+//! leave a record, which lists the tree's leaves (the pages of its file list) with a *stamp* for
+//! each file: a hash of its path and metadata. The next scan or update skips every file whose stamp
+//! still matches the record.
 
 use std::sync::Arc;
 
@@ -19,8 +21,8 @@ use crate::{
 pub(crate) struct FolderRecord {
     /// Device and inode of the folder, which stay the same when it is renamed.
     pub(crate) folder: Option<FileId>,
-    /// `true` if an update made the record. An update syncs all files, after which even a write to
-    /// mapped memory changes the stamp of a file.
+    /// `true` if an update made the record, and `false` if a scan did. An update syncs all files.
+    /// That matters because a write through `mmap` is only sure to change a synced file's stamp.
     pub(crate) is_written: bool,
     pub(crate) leaves: Vec<RecordedLeaf>,
 }
@@ -30,20 +32,21 @@ pub(crate) struct FolderRecord {
 pub(crate) struct RecordedLeaf {
     pub(crate) child: Child,
     pub(crate) totals: Totals,
-    /// `true` if the last entry is a leaf boundary, and not merely the end of the tree.
+    /// `true` if the leaf ends at a regular boundary. If it ends only because the tree does, it
+    /// cannot be reused once more files follow.
     pub(crate) is_closed: bool,
     /// Stamp of each entry; `None` if a change to the file might not change its stamp.
     pub(crate) stamps: Vec<Option<Stamp>>,
-    /// Copy of the entries, if the leaf has large files. The stored leaf may be deleted, for
-    /// example if it differs from a kept leaf only in times. Without the copy, its files would then
-    /// be read again.
+    /// Copy of the entries, if the leaf has large files. The store may evict the leaf itself, for
+    /// example when a scan found only new file times and its tree was discarded. Without this copy,
+    /// the next scan would have to read the large files again.
     #[serde(skip)]
     pub(crate) entries: Option<Arc<[Entry]>>,
 }
 
 impl FolderRecord {
-    /// Returns the leaf that begins with the first of `disk_entries`, if all of its files follow in
-    /// `disk_entries` with unchanged stamps.
+    /// Returns the recorded leaf that describes the next files in `disk_entries`, provided that
+    /// none of its files was changed or deleted, and no file was added between them.
     pub(crate) fn unchanged_leaf(&self, disk_entries: &[DiskEntry]) -> Option<&RecordedLeaf> {
         let first_file = disk_entries.first()?;
         let leaf = self.leaf_of(&first_file.path)?;

@@ -19,8 +19,8 @@ use crate::{
 /// Maximum number of cached records, which exceeds the number of data folders on any node. The
 /// files of a folder whose record was evicted are read again.
 const MAX_RECORDS: usize = 1_024;
-/// Maximum number of leaves per record whose entries are cached in memory. They take about half a
-/// megabyte.
+/// Maximum number of leaves (pages of the file list) for which a record caches the entries.
+/// Together they take about half a megabyte.
 const MAX_CACHED_LEAVES: usize = 16;
 
 /// Reader of the entries of a record, for paths in ascending order.
@@ -33,7 +33,7 @@ pub(crate) struct RecordReader<'a> {
     entries: Arc<[Entry]>,
 }
 
-/// Entry that a record has for the path of a file.
+/// Entry that the previous scan or update recorded for a file.
 #[derive(Debug)]
 pub(crate) struct EarlierEntry {
     pub(crate) entry: Entry,
@@ -101,7 +101,8 @@ impl ContentStore {
 
     /// Replaces the record of a folder.
     pub(crate) fn remember(&self, mut record: FolderRecord) {
-        // Only the leaves whose files would take longest to read again keep their entries.
+        // To limit memory, drop the cached entries except for the leaves with the most file data,
+        // which would take longest to read again.
         let mut cached_leaves: Vec<_> =
             record.leaves.iter_mut().filter(|leaf| leaf.entries.is_some()).collect();
         cached_leaves.sort_by_key(|leaf| Reverse(leaf.totals.size));

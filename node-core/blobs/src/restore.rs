@@ -62,7 +62,7 @@ impl ContentStore {
         self.write_tree(id, folder, OnDamage::LeaveOut)
     }
 
-    /// Creates a file. After an error, no new file is left behind.
+    /// Creates a file at `place`, a name in an open folder. After an error, no new file remains.
     pub(crate) fn create_file(
         &self,
         content: &FileContent,
@@ -91,7 +91,8 @@ impl ContentStore {
 
         let mut written_entries = BTreeMap::new();
         let result = self.visit(id, &TreePath::default(), on_damage, |entry| {
-            // `visit` has checked that the path leads through no symbolic link (O4).
+            // `visit` has checked that the path leads through no symbolic link, so the entry cannot
+            // end up outside the folder (invariant O4 in the crate docs).
             let path = folder.join(entry.path.to_path());
             self.write_entry(&entry, &handle, &mut written_entries).map_err(|error| error.at(&path))
         });

@@ -47,12 +47,12 @@ impl FolderStamps {
     }
 
     /// Deletes the files that have not changed since they were listed, and entries without data:
-    /// sockets, pipes and caches of Python. New folders stay, because a database needs even its
-    /// empty ones. Returns `true` if a written file remains.
+    /// sockets, pipes and Python's caches. New folders stay even if they are empty, because a
+    /// database may need them. Returns `true` if a file that the program wrote remains.
     ///
     /// # Errors
     ///
-    /// The folder cannot be listed or has a mounted disk, and is unchanged.
+    /// The folder cannot be listed, or a disk is mounted inside it. Nothing is deleted then.
     pub fn remove_unchanged(&self, folder: &Path) -> Result<bool, ContentError> {
         covey_os::mount::check_none_in(folder)?;
         let folder = FolderHandle::open(folder)?;
@@ -96,8 +96,8 @@ impl FileStamp {
     }
 }
 
-/// Returns the path under which a file's changes count. A database and its journals count as one
-/// file.
+/// Returns the key of the group of files that stay or go together: `app.db` for both `app.db` and
+/// its journal `app.db-wal`. Any other file is a group of its own.
 fn group_of(path: &TreePath) -> TreePath {
     path.database().unwrap_or_else(|| path.clone())
 }

@@ -3,6 +3,9 @@
 //! An *object* is a chunk of a file or a page of a tree. Each object is one file that is named by
 //! its hash, in a subfolder (a *shard*) that is named by the first byte of the hash. This module
 //! reads, verifies and writes single objects; the other modules build trees on top of it.
+//!
+//! A tree (a stored folder) is *kept* while an *owner* lists it; see the module `owners`. Objects
+//! that belong to no kept tree may be evicted, and their `Class` decides how soon.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -36,7 +39,7 @@ pub struct ContentStore(pub(crate) Arc<StoreInner>);
 #[derive(Debug)]
 pub(crate) struct StoreInner {
     pub(crate) folder: PathBuf,
-    /// Maximum size of all objects, in bytes; 0 if it follows the size of the volume.
+    /// Maximum size of all objects, in bytes; 0 means half of the volume.
     pub(crate) quota: AtomicU64,
     index: Mutex<Index>,
     /// Serializes changes of owners. The lock of the index cannot do that, because it is released
@@ -49,7 +52,7 @@ pub(crate) struct StoreInner {
     pub(crate) last_cache_trim: AtomicU64,
     /// Value of `next_use` at the creation of each live `EvictionGuard`.
     guards: Mutex<BTreeSet<u64>>,
-    /// Records of the folders that were read or written, the latest first.
+    /// Last known state of each folder that was scanned or updated, the most recent first.
     pub(crate) records: Mutex<VecDeque<Arc<FolderRecord>>>,
 }
 
@@ -72,7 +75,7 @@ impl ContentStore {
     pub const MAX_OBJECT_LEN: usize = 256 << 10;
 
     /// Opens the store in `folder` with a quota in bytes; 0 stands for half of the volume. The
-    /// first operation lists the objects.
+    /// index of objects is loaded later, by the first operation that needs it.
     ///
     /// # Errors
     ///
@@ -101,7 +104,7 @@ impl ContentStore {
         EvictionGuard { store: self.clone(), first_use }
     }
 
-    /// Returns the bytes of an object; `None` if the object is missing here or damaged (O1).
+    /// Returns the bytes of an object; `None` if it is missing here, or does not match its hash.
     ///
     /// # Errors
     ///
@@ -139,8 +142,10 @@ impl ContentStore {
     pub(crate) fn contains(&self, id: &ObjectId, class: Class) -> Result<bool, ContentError> {
         let is_verified = self.index()?.touch(id, self.next_use(), class);
         match is_verified {
+            // The index does not know the object.
             None => Ok(false),
             Some(true) => Ok(true),
+            // The file exists, but has yet to be checked against its hash.
             Some(false) => Ok(self.read_verified(id)?.is_some()),
         }
     }
@@ -165,7 +170,8 @@ impl ContentStore {
                 tracing::warn!(object = %id, "object of the content store is damaged, and deleted");
                 self.delete(&mut index, id)?;
             }
-            // The file is kept, because a loose cable causes the same error as a bad sector.
+            // We do not delete the file, because it may become readable again: a loose cable causes
+            // the same error as a bad sector.
             Err(error) if disk::is_media_error(&error) => {
                 tracing::warn!(object = %id, %error, "object of the content store cannot be read");
                 index.remove(id);
@@ -186,12 +192,15 @@ impl ContentStore {
 
         let size = bytes.len() as u64;
         let mut index = self.index()?;
+
+        // Replacing an object that a kept tree has lost is a repair, which may exceed the quota.
         let is_repair = index.is_needed_but_missing(&id);
         if !(is_repair && self.has_room_for_repair(size)) {
             self.make_room(&mut index, size)?;
         }
 
-        // A repaired object is synced at once, because it belongs to a kept tree (O5).
+        // New objects are synced when their tree becomes kept. For a repair that has happened
+        // already, so we must sync now (invariant O5 in the crate docs).
         self.write(&self.path(&id), bytes, is_repair)?;
         self.register(&mut index, id, size, class);
         Ok(())
@@ -223,8 +232,9 @@ impl ContentStore {
         }
     }
 
-    /// Writes a file atomically through the draft file (O2), and syncs it if `sync` is set. The
-    /// caller must hold the lock of the index, because all writes share one draft file.
+    /// Writes the draft file and renames it to `path`, so that no reader sees a partial object.
+    /// Syncs it if `sync` is set. The caller must hold the index lock, because all writes share one
+    /// draft file.
     fn write(&self, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
         let draft = self.0.folder.join(DRAFT);
 
@@ -275,8 +285,8 @@ impl ContentStore {
         Ok(index)
     }
 
-    /// Returns the use number of the oldest guard. Objects that were used since then must not be
-    /// evicted.
+    /// Returns the use counter's value when the oldest live guard was created; `u64::MAX` if there
+    /// is no guard. Objects that were used since then must not be evicted.
     pub(crate) fn first_guarded_use(&self) -> u64 {
         self.0.guards.lock().first().copied().unwrap_or(u64::MAX)
     }

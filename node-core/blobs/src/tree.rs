@@ -72,7 +72,7 @@ impl ContentStore {
         Ok(StoredFolder { content, digest, size, files })
     }
 
-    /// Returns the agent whose data folder has this object as its root, if there is one.
+    /// Returns the agent's name if `object` is the root page of an agent's data folder.
     #[must_use]
     pub fn agent_of(object: &[u8]) -> Option<Name> {
         let Page::Root(root) = Page::decode(object)? else { return None };
@@ -117,6 +117,8 @@ impl ContentStore {
         id: ContentId,
         is_wanted: fn(&Reference) -> bool,
     ) -> Result<Vec<ObjectId>, ContentError> {
+        // The search marks the objects that it finds with an eviction policy. Ordinary files stay
+        // cached. For a data folder, `Unknown` leaves each object's policy as it is.
         let class = match self.root(id) {
             Ok(root) if root.agent.is_some() => Class::Unknown,
             Ok(_) => Class::Cached,
@@ -206,8 +208,8 @@ impl ContentStore {
         Ok(Some(page))
     }
 
-    /// Returns the leaves of a tree in order. A branch that is missing here is returned in place of
-    /// its leaves.
+    /// Returns the leaves of a tree in order. A missing branch is returned instead of its leaves,
+    /// so that callers treat it like one missing leaf.
     pub(crate) fn leaves(&self, root: &Root) -> Result<Vec<Child>, ContentError> {
         let mut level = root.children.clone();
         let mut branches = BTreeSet::new();
@@ -220,8 +222,8 @@ impl ContentStore {
                     continue;
                 };
 
-                // Paths are unique, so no branch occurs twice. Repeated branches would multiply on
-                // each level, and a few pages could fill the memory.
+                // A valid tree never has the same branch twice, because paths are unique. A crafted
+                // one could repeat branches on every level, like a zip bomb, and fill the memory.
                 if !branches.insert(child.id) {
                     return Err(ContentError::Corrupt(child.id));
                 }
@@ -240,8 +242,11 @@ impl ContentStore {
         Ok(Some(entries))
     }
 
-    /// Passes the entries at and below the path `scope` to `visitor`, in order and with checked
-    /// paths (O4). Returns the files that were left out.
+    /// Passes the entries at and below the path `scope` to `visitor`, in order. Returns the files
+    /// that were left out as damaged.
+    ///
+    /// Fails on a path that could lead out of the folder, so that `visitor` can safely write the
+    /// entries to the disk (invariant O4 in the crate docs).
     pub(crate) fn visit(
         &self,
         id: ContentId,
@@ -286,8 +291,8 @@ impl ContentStore {
                 }
                 is_found = true;
 
-                // After skipped entries, the check needs placeholders for parent folders that it
-                // has not seen.
+                // `check` rejects an entry unless it has seen the parent folder. If we have skipped
+                // that folder's entry, we make up a placeholder for it.
                 let parents =
                     if has_gaps { check.missing_folders(&stored_entry.path) } else { vec![] };
 

@@ -1,8 +1,8 @@
 //! Finds the objects that the disk has damaged or lost.
 //!
-//! The id of an object is the hash of its bytes, so reading an object reveals any damage (O1).
-//! This matters most for *kept* trees, which have an owner and must stay complete. The node
-//! schedules the checks and the repairs.
+//! The id of an object is the hash of its bytes, so reading an object reveals any damage. This
+//! matters most for *kept* trees: stored folders that a part of the node (their *owner*) relies on.
+//! The node schedules the checks and the repairs.
 
 use std::collections::BTreeSet;
 
@@ -33,8 +33,8 @@ impl ContentStore {
         self.damaged_below(vec![Reference::root(id)])
     }
 
-    /// Like [`verify`](Self::verify), but reads only the parts of files that the tree `known`
-    /// lacks.
+    /// Like [`verify`](Self::verify), but checks only the file contents that have changed since the
+    /// tree `known`.
     ///
     /// # Errors
     ///
@@ -69,8 +69,8 @@ impl ContentStore {
         Ok(self.index()?.kept())
     }
 
-    /// Checks objects against their hashes, bypassing the page cache. Damaged objects count as
-    /// missing from then on.
+    /// Checks objects against their hashes, bypassing the operating system's file cache. Damaged
+    /// objects count as missing from then on.
     ///
     /// # Errors
     ///

@@ -2,7 +2,7 @@
 //!
 //! Scans and updates begin with such a walk, and compare each file's *stamp*, a hash of its
 //! metadata, with an earlier one to find the files that have changed. A walk can also list a
-//! *place*: a folder elsewhere on this computer that stands for one path of a data folder.
+//! *place*: a folder elsewhere on this computer that snapshots treat as part of a data folder.
 
 use std::{
     collections::BTreeMap,
@@ -51,13 +51,14 @@ pub(crate) struct Exclusions(Vec<Pattern>);
 /// Depth-first walk in progress.
 struct Walk<'a> {
     root: &'a FolderHandle,
-    /// Place whose folder is `root`; the paths of the entries then begin with its key.
+    /// Set if `root` is a place. All listed paths are then prefixed with the place's `key`, which
+    /// is its path in snapshots.
     place: Option<&'a OutsidePlace>,
     exclude: Exclusions,
     entries: Vec<DiskEntry>,
     /// Outermost paths that match a pattern.
     excluded: Vec<TreePath>,
-    /// First paths of the files with hard links.
+    /// Path at which we first saw each file that has several hard links.
     linked: BTreeMap<FileId, TreePath>,
 }
 
@@ -94,8 +95,8 @@ impl DiskEntry {
         if self.stat.kind == StatKind::File { self.stat.size } else { 0 }
     }
 
-    /// Returns `true` if the last change of the file lies so far before `started` that any later
-    /// change gives it another stamp.
+    /// Returns `true` if the file last changed well before `started`. Only then can its stamp be
+    /// trusted, because two writes in quick succession may get the same file time.
     pub(crate) fn is_older_than(&self, started: Wall) -> bool {
         let Some(inode) = self.stat.inode else { return false };
         let Ok(changed_ms) = u64::try_from(inode.changed / 1_000_000) else { return false };
@@ -154,8 +155,8 @@ impl Walk<'_> {
         if *first == *path { None } else { Some(first.clone()) }
     }
 
-    /// Returns `true` for the journal of a database that is not excluded. A journal looks
-    /// temporary, but has committed rows.
+    /// Returns `true` for a journal, such as `app.db-wal`, whose database is not excluded. Users
+    /// may exclude it because it looks temporary, but it holds committed rows, so we include it.
     fn is_needed_journal(&self, path: &TreePath, stat: &Stat) -> bool {
         let Some(database) = path.database() else { return false };
 
@@ -212,7 +213,8 @@ pub(crate) fn walk(
 
 /// Lists the outermost entries that a snapshot leaves out: excluded ones, pipes and devices.
 ///
-/// Sockets are not listed. They end with their process, and a stale one would block its address.
+/// Sockets are not listed, so that they are not carried over to a new folder. A socket is useless
+/// once its process has ended, and a stale one would keep the next process from binding there.
 pub(crate) fn unsaved(
     root: &FolderHandle,
     exclude: &[String],
@@ -238,6 +240,7 @@ pub(crate) fn walk_place(
     Ok(complete_walk(root, Some(place), exclude)?.entries)
 }
 
+/// Walks all of `root`. `place` is `None` for an ordinary folder.
 fn complete_walk<'a>(
     root: &'a FolderHandle,
     place: Option<&'a OutsidePlace>,

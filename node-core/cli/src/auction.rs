@@ -3,6 +3,9 @@
 //! Auctions sell a *lot* for credits, the unit of the cluster's ledger. Most commands are a single
 //! request. A sealed bid takes two steps: the bidder first commits to a hash of the amount and a
 //! random nonce, and reveals both after the bidding has ended.
+//!
+//! In the requests, `key` is an optional idempotency key, and `stale` permits an answer from the
+//! node's own copy of the state, which may lag behind.
 
 pub(super) mod ledger;
 pub(super) mod reservation;
@@ -100,6 +103,7 @@ async fn seal(
 ) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
     let account = Account::Owner(status.node);
+    // We need only the balance, so ask for a statement without any postings.
     let request = GetStatement { account: account.clone(), limit: Some(0), stale: false };
     let balance = client.request(&request).await?.balance;
 
@@ -112,9 +116,13 @@ async fn seal(
     }
 
     let nonce = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
+
+    // The opening is the amount and the nonce. If the node gets it, the node reveals the bid for
+    // us.
     let bid_hash = commitment(auction, &account, amount, &nonce);
     let opening = if by_hand {
-        // Printed before the bid is sent: without the nonce the deposit is lost.
+        // Print the nonce before sending the bid. Without it, the user could not reveal the bid,
+        // and would lose the deposit.
         out.note(&format!("nonce {}", hex(&nonce)));
         None
     } else {

@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    // The same executable also serves as the guard process of agents. This check must precede all
-    // other setup.
+    // A node starts this same executable as its process guard, a helper that kills the node's
+    // programs if the node dies. That case must be detected before any other setup.
     if let Some(code) = covey_runner::guard_main() {
         return code;
     }

@@ -36,10 +36,11 @@ pub(super) struct Out {
     job_stderr: Mutex<TerminalFilter>,
 }
 
-/// Filter for one stream of a job's output on its way to a terminal.
+/// Removes control sequences from a job's standard output or standard error, which arrives in
+/// pieces.
 #[derive(Debug, Default)]
 struct TerminalFilter {
-    /// First bytes of a character whose rest has not arrived.
+    /// First bytes of a UTF-8 character that was split between two pieces.
     pending: Vec<u8>,
 }
 
@@ -60,8 +61,8 @@ impl Out {
         self.text(&clean_lines(text));
     }
 
-    /// Prints a result for programs, such as JSON or CSV: unchanged, or to a terminal with its
-    /// control characters escaped.
+    /// Prints a result for programs, such as JSON or CSV. A pipe or file gets it unchanged; on a
+    /// terminal, control characters are escaped.
     pub(super) fn text(&self, text: &str) {
         let mut stdout = io::stdout().lock();
         let text =
@@ -119,7 +120,8 @@ impl Out {
         matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
     }
 
-    /// Writes output of a job: unchanged, or to a terminal without its control sequences.
+    /// Writes a job's output. A pipe or file gets it unchanged; on a terminal, control sequences
+    /// are removed.
     pub(super) fn job_output(&self, stream: JobStream, bytes: &[u8]) {
         let result = match stream {
             JobStream::Stdout => self.job_stdout.lock().write(io::stdout().lock(), bytes),
@@ -217,7 +219,8 @@ pub(super) fn failure(error: &CliError) -> String {
     if let CliError::Start(StartError::Store(StoreError::Damaged { path, .. })) = error
         && let Some(folder) = path.parent()
     {
-        // The command that the error suggests lacks `--data`, and would act on the default profile.
+        // The error suggests a repair command without `--data`, which would act on the default
+        // profile. Add the exact command for this data folder.
         text = format!("{text}\nhere: covey --data \"{}\" node store quarantine", folder.display());
     }
 
@@ -268,14 +271,14 @@ pub(super) fn clean_lines(text: &str) -> String {
     text.lines().map(clean).collect::<Vec<_>>().join("\n")
 }
 
-/// Replaces control characters, which could steer the terminal: names and lines come from other
-/// machines.
+/// Replaces control characters and newlines with U+FFFD. Text from another machine could otherwise
+/// send commands to the user's terminal, or forge a line of output.
 pub(super) fn clean(text: &str) -> String {
     text.chars().map(|c| if ansi::is_control(c) || c == '\n' { '\u{fffd}' } else { c }).collect()
 }
 
-/// Writes control characters as the escapes of JSON, so that a JSON document keeps its value. The
-/// carriage returns that end the lines of CSV are left out.
+/// Replaces control characters with JSON escapes such as `\u001b`, which keeps the meaning of a
+/// JSON document. CSV lines end with a carriage return, which is dropped instead of escaped.
 fn escape(text: &str) -> String {
     let text = text.trim_end_matches('\r').replace("\r\n", "\n");
 

@@ -53,12 +53,13 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -
     Ok(())
 }
 
-/// Returns the only open problem whose sentence is, or else contains, `words`.
+/// Finds the open problem whose text contains `words`. Fails if there is none, or more than one.
 async fn find(client: &Client, words: &str) -> CliResult<ProblemKey> {
     let mut problems = client.request(&GetStatus {}).await?.problems;
     problems.retain(|problem| problem.text.to_lowercase().contains(&words.to_lowercase()));
 
-    // An exact match wins, because one sentence may be part of another.
+    // An exact match wins. Otherwise a problem whose text is part of another problem's text could
+    // never be selected.
     if problems.iter().any(|problem| problem.text == words) {
         problems.retain(|problem| problem.text == words);
     }

@@ -9,7 +9,8 @@ use covey_node::control::{ListReservations, format_local_time};
 
 use crate::{client::Client, text::NodeNameTable};
 
-/// Returns the present and future reservations; none if the node has no cluster state to read.
+/// Returns the active and upcoming reservations. They are only extra information for the callers,
+/// so a possibly outdated local copy will do, and a failed request yields an empty list.
 pub(crate) async fn current(client: &Client) -> Vec<ReservationView> {
     let views = client.request(&ListReservations { stale: true }).await.unwrap_or_default();
     views.into_iter().filter(|view| view.phase.is_current()).collect()
@@ -19,6 +20,8 @@ pub(crate) async fn current(client: &Client) -> Vec<ReservationView> {
 pub(crate) fn status_line(view: &ReservationView, names: &NodeNameTable) -> String {
     let target = target_name(&view.terms.target, names);
     let mut parts = vec![format!("reserved  {target} {}", holder_text(view, names))];
+
+    // Another user who wants the same time can contest the reservation in an auction.
     for auction in &view.contests {
         parts.push(format!("contested in auction {auction}"));
     }

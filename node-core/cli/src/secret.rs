@@ -80,7 +80,7 @@ fn secret_row(secret: &SecretView, names: &NodeNameTable, now: Wall) -> Vec<Stri
 }
 
 /// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Trailing
-/// newlines are removed, as by `$(…)` in a shell.
+/// newlines are removed, as by `$(…)` in a shell. `subject` names the value in the prompt.
 pub(super) async fn read_value(out: &Out, subject: &str) -> CliResult<SecretValue> {
     let input = if io::stdin().is_terminal() {
         out.note(&format!("type {subject}, which is not shown, and press Enter:"));

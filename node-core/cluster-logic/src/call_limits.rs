@@ -1,16 +1,18 @@
 //! Rate limits, circuit breakers and bulkheads for agent calls.
 //!
-//! A call passes the guards in a fixed order: rate, breaker, bulkhead. The guards are pure values,
-//! and receive the time as an argument. A calling node keeps one [`Limiter`], and a [`Breaker`] and
-//! a [`Bulkhead`] per agent. Cluster-wide rates are granted in portions by the replicated
-//! [`Quotas`].
+//! A call passes three *guards* in a fixed order. The rate limit caps the calls per unit of time,
+//! the breaker stops calls to a failing agent, and the bulkhead caps concurrent calls. The guards
+//! do no I/O, and receive the time as an argument.
+//!
+//! A calling node keeps one [`Limiter`], and a [`Breaker`] and a [`Bulkhead`] per agent. For a
+//! cluster-wide rate, it fetches tokens in batches from the replicated [`Quotas`].
 //!
 //! # Invariants
 //!
-//! - **Q1 Rate.** In any period a node admits at most the burst plus the rate times the period. All
-//!   nodes together admit at most the burst plus the rate times the period extended by
-//!   [`Limiter::TOKEN_GRANT_TTL`]. Under an `open` rule, each node without a majority adds an equal
-//!   share of that.
+//! - **Q1 Rate.** In any period a node admits at most `burst + rate * period` calls. For a
+//!   cluster-wide rate the same bound holds for all nodes together, with the period extended by
+//!   [`Limiter::TOKEN_GRANT_TTL`]. If the rule is marked `open`, each node that is cut off from the
+//!   majority may admit an equal share of the rate on top of that.
 //! - **Q2 Returned.** Unused tokens are returned, unless they have expired.
 //! - **Q3 Open.** An open breaker admits no calls before its recovery time, and then a limited
 //!   number of concurrent probes. The breaker closes after the configured successes, and reopens at

@@ -11,11 +11,13 @@
 //!   question to people is retained. A repetition gets the same response; for a lease, this holds
 //!   only while the lease is valid. A different request or caller under the same key is rejected.
 //! - **A2 Alike.** The effect of an entry follows from the previous entries alone, without clock or
-//!   randomness. The wall-clock time in an entry is for display; no rule reads it.
+//!   randomness. Any time that a rule needs is carried by the entry itself.
 //! - **A3 Told once.** A published change has the same number on all nodes, in the order of the
 //!   log; changes beyond the rate limit are counted, and their number is published.
-//! - **A6 Authorised.** An honest leader appends only entries that their actor sent, and that the
-//!   role of the actor permits.
+//! - **A6 Authorised.** Each entry names the node that proposed it, its *actor*. An honest leader
+//!   appends an entry only if that node really sent it, and has a role that permits it.
+//!
+//! The invariants A4 and A5 are stated in the `overlay` module.
 //!
 //! Checked by `cluster_state/tests.rs`.
 

@@ -14,7 +14,7 @@
 //!   queue loses its place.
 //! - **L3 All or none.** A generation of a barrier either opens once all parties have arrived, or
 //!   is broken for all.
-//! - **L4 Settled once.** A settled question keeps its answer until it is reopened.
+//! - **L4 Settled once.** A decision keeps the first value proposed for it until it is reopened.
 //! - **L5 Bounded.** All state that grows has a limit; a request beyond the limit returns an error.
 //!
 //! Checked by `coordination/tests.rs`.

@@ -28,7 +28,7 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-/// Converts the commands of the services into variants of an enum.
+/// Implements `From` for an enum, for each listed variant that wraps a command.
 macro_rules! from_commands {
     ($enum:ident: $($variant:ident($command:ty)),* $(,)?) => {$(
         impl From<$command> for $enum {

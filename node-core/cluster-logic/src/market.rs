@@ -18,20 +18,22 @@
 //! - **$4 Sealed.** Before its reveal, a sealed bid is known here only by its commitment.
 //! - **$5 Own accounts only.** A node spends from its owner's account and from those of its agents.
 //!   Only the node of an agent's latest known instance acts for the agent.
-//! - **$6 Paid as served.** The holder of a reservation pays for the reported part of the span in
-//!   which the target was available, and for half of any remaining time that the holder gives up.
+//! - **$6 Paid as served.** A user pays only for the reserved time in which the target was reported
+//!   as available. Time that the user gives up costs half its price.
 //! - **$7 One holder.** No two reservations of one target overlap.
 //!
 //! Checked by `market/tests` against models with random seeds, and by the simulation `market`.
 //!
 //! # Authorization
 //!
-//! The network authenticates the proposing node. For each agent the log knows the latest instance
-//! that made a request: requests of an earlier instance, or of another node for the same instance,
-//! are rejected. The leader accepts requests of an agent only from the node that runs the agent.
+//! The network authenticates the proposing node, and the leader accepts an agent's request only
+//! from the node that runs the agent. After a failover, an old instance of the agent may still be
+//! running somewhere. The ledger therefore remembers the newest instance that has made a request,
+//! with its node, and rejects requests from older instances and from other nodes.
 //!
-//! To close the account of an agent, the leader compares the owner with the specification. The
-//! capability required by an auction is checked only by the node of the agent, before the proposal.
+//! When an agent's account is closed, its credits go to the agent's owner. The leader checks in the
+//! agent's specification that the command names the right owner. If an auction requires a
+//! capability, only the bidder's own node checks it, before it proposes the bid.
 //!
 //! # Out of scope
 //!

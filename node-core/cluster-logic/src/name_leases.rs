@@ -9,8 +9,8 @@
 //! # Invariants
 //!
 //! - **X1 One holder.** A name is held by one node, under one lease.
-//! - **X2 Tied to the lease.** A name is held only while the lease of its claim is active in the
-//!   same log; the lease of an earlier incarnation of a node holds nothing in a later incarnation.
+//! - **X2 Tied to the lease.** A name is held only while the lease under which it was claimed is
+//!   active. A node that restarts does not inherit the names that it held before.
 //! - **X3 Fenced.** Each name is granted with a fencing token greater than every earlier token: the
 //!   cluster revision of the grant. Changes and releases under an expired token are rejected.
 //! - **X4 Bounded.** The number of names and the size of their metadata are limited; a request

@@ -1,8 +1,8 @@
 //! Questions to people: an agent or a program asks, and a person answers on any computer.
 //!
 //! A person approves, chooses, or fills in a form. The question specifies its deadline, and the
-//! default answer that counts if no person answers. A decision ([`crate::coordination`]) is
-//! permanent and has no deadline; a question ends, and is forgotten later.
+//! default answer that counts if no person answers. These questions are unrelated to the write-once
+//! decisions in [`crate::coordination`], whose names are also called questions.
 //!
 //! # Invariants
 //!
@@ -17,8 +17,8 @@
 //!
 //! # Out of scope
 //!
-//! - Timers: the steward of [`Questions::STEWARD_KEY`] proposes the end of a question after its
-//!   deadline, in `covey_node::decide::questions`.
+//! - Timers: one member, selected by [`Questions::STEWARD_KEY`], proposes the expiry of overdue
+//!   questions. That code is in `covey_node::decide::questions`.
 //! - JSON Schema: the node of the answering person validates the fields of a form.
 
 mod command;

@@ -8,9 +8,10 @@
 //!
 //! - **P1 Once.** Each planned time is decided once: as a run, as skipped, or as missed. A proposal
 //!   names the latest decided time, and is rejected if another decision came first.
-//! - **P2 One at a time.** A run starts only after the previous run of the schedule has ended. The
-//!   run of a lost node starts again elsewhere only after its lease. In a cluster of two, P1 and P2
-//!   hold for each side of a partition, unless the schedule has [`AloneRule::Wait`].
+//! - **P2 One at a time.** A run starts only after the schedule's previous run has ended. If a node
+//!   is lost, its run may still be going, so it restarts elsewhere only once its lease has expired.
+//!   When a two-node cluster is split, both nodes may start runs, and P1 and P2 hold only for each
+//!   node separately. [`AloneRule::Wait`] prevents that.
 //! - **P3 Bounded.** Schedules, their size and their recorded runs have bounds.
 //!
 //! Checked by `schedules/tests.rs`, and with seeded stewards and clocks by

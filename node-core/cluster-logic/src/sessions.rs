@@ -20,8 +20,8 @@
 //!   beyond a limit returns an error.
 //! - **K6 Within capacity.** An allocation never exceeds the capacity of a resource, and is max–min
 //!   fair.
-//! - **K7 People answer for themselves.** The response of a person is the answer to a question to
-//!   people, which is open exactly while the session awaits that person.
+//! - **K7 People answer for themselves.** A person responds only by answering a question (see the
+//!   `questions` module). That question is open exactly while the session waits for the person.
 //! - **K8 People decide.** A round that asks people has no result unless one of them answers, and
 //!   no answer of a model or an agent turns their rejection into an approval.
 //!

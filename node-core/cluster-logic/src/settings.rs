@@ -1,8 +1,9 @@
 //! Settings of nodes and the cluster: schema, versioned values, and their precedence.
 //!
-//! The schema defines the purpose, the values and the scope of each setting. Values for the cluster
-//! or for a node are replicated through the log ([`Settings::apply`]). The settings file of a node
-//! ranks below them and runtime overrides above; the highest layer takes effect
+//! The schema defines what each setting is for, which values it accepts, and whether it may differ
+//! between nodes. Users set values for the whole cluster or for one node, and both kinds are
+//! replicated through the Raft log ([`Settings::apply`]). A replicated value takes precedence over
+//! the node's settings file, and a runtime override takes precedence over both
 //! ([`SettingSources`]).
 //!
 //! # Invariants
@@ -10,9 +11,9 @@
 //! - **T1 All or nothing.** The changes of a command are applied together or not at all, and form
 //!   one version.
 //! - **T2 Same validation.** Every node validates the value of a known key by the same schema,
-//!   whichever node proposed it. An unknown key, set by a newer version of Covey, is stored and
-//!   shown but never applied. The bounds of a key therefore never change: different bounds require
-//!   a new key.
+//!   whichever node proposed it. Otherwise, one node could accept a change that another rejects.
+//!   The bounds of a key therefore never change: different bounds require a new key. An unknown
+//!   key, set by a newer version of Covey, is stored and shown but never applied.
 //! - **T3 Rollback.** A single command restores any version in the history.
 //! - **T4 Bounded.** Keys, values, changes per command and versions are limited; a request beyond a
 //!   limit returns an error.

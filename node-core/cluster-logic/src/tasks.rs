@@ -3,9 +3,10 @@
 //! Tasks that require the same capabilities form one queue. All state follows from the Raft log
 //! ([`Tasks`]): a task is accepted once its submission is committed, and ends once.
 //!
-//! Each queue has a *steward*: the node that currently assigns its tasks and calls the agents. An
-//! assignment is committed before the agent is called, so a new steward calls the same agent again
-//! instead of a second agent. A [`Pool`] selects the agent by one of the [`StrategyKind`]s.
+//! Each queue has a *steward*: the node that currently assigns its tasks and calls the agents. A
+//! [`Pool`] selects the agent by one of the [`StrategyKind`]s. The steward commits the assignment
+//! to the log before it calls the agent. If the steward then fails, the next steward finds the
+//! assignment and calls the same agent again, rather than giving the task to a second agent.
 //!
 //! # Invariants
 //!
@@ -13,12 +14,12 @@
 //! - **W2 Once.** A task ends once, regardless of repeated or late proposals.
 //! - **W3 One at a time.** An attempt starts only after the previous attempt has ended, and their
 //!   number is limited. While an agent may still handle a task, no other agent starts the task.
-//! - **W4 Counted at once.** A task is in flight at its agent from the assignment on; no agent
-//!   exceeds the limit of tasks in flight.
+//! - **W4 Counted at once.** A task counts towards its agent's load as soon as it is assigned, even
+//!   before the agent is called. No agent exceeds the limit of tasks in flight.
 //! - **W5 Bounded.** Tasks, bytes and agents have bounds; a rejected submission returns an error.
-//! - **W6 Paid once.** The maximum price of an open task is held from the submission on. A
-//!   completed task pays the price of the successful attempt to the owner of the node chosen for
-//!   the attempt, and returns the rest; any other end returns the full amount.
+//! - **W6 Paid once.** When a paid task is submitted, its maximum price is put on hold. If an
+//!   attempt succeeds, the owner of the node chosen for that attempt is paid the agreed price, and
+//!   the rest is refunded. If the task ends in any other way, the full amount is refunded.
 //!
 //! Checked by `tasks/tests`, with seeded losses of stewards and agents at any moment, and on
 //! real processes by `tests/cluster/tasks.rs`.
@@ -26,7 +27,7 @@
 //! # Not here
 //!
 //! Calls to agents: `covey_node::work::tasks`. Rules for agents that must not repeat work after
-//! a crash: `docs/tasks.md`. Idempotency keys of submissions: `cluster_state`.
+//! a crash: `docs/how-to/queue-tasks.md`. Idempotency keys of submissions: `cluster_state`.
 
 mod apply;
 mod command;

@@ -4,7 +4,8 @@
 //! that it *needs*. The end of the task is in the log as well. All progress thus follows from the
 //! log: no node directs a workflow, and the loss of a node affects only the tasks there.
 //!
-//! A step runs as one *part*, or as one part for each element of its list.
+//! A step may repeat for each element of a list. Each repetition is called a *part*; an ordinary
+//! step has just one part.
 //!
 //! # Invariants
 //!
@@ -12,7 +13,7 @@
 //!   task follows only after a failure, as often as the plan permits.
 //! - **E2 Ordered.** A step begins after all steps that it needs have ended.
 //! - **E3 Reversed.** After a failure that no step handles, or a cancellation, no step begins. Once
-//!   nothing runs, the effects are undone one step at a time, in the reverse order of their ends.
+//!   nothing runs, the steps are undone one at a time, starting with the step that ended last.
 //! - **E4 Ended.** Once its tasks have ended, a workflow has ended as well.
 //! - **E5 Bounded.** Workflows, their steps, lists and values have bounds.
 //!

@@ -4,7 +4,8 @@
 /// Length of a checksum in bytes. One in four billion corruptions goes undetected.
 const CHECKSUM_LEN: usize = 4;
 
-/// Appends a checksum of `value` and of the other parts of its row.
+/// Appends a checksum to `value`. It also covers the columns in `row`, such as the value's key, so
+/// that damage to them is detected too.
 pub(super) fn seal(row: &[&[u8]], mut value: Vec<u8>) -> Vec<u8> {
     let sum = checksum(row, &value);
     value.extend(sum);
@@ -20,7 +21,7 @@ pub(super) fn unseal<'a>(row: &[&[u8]], sealed: &'a [u8]) -> Option<&'a [u8]> {
 fn checksum(row: &[&[u8]], value: &[u8]) -> [u8; CHECKSUM_LEN] {
     let mut hasher = blake3::Hasher::new();
     for part in row {
-        // The length makes the boundaries between the parts count too.
+        // Hashing the length keeps `["ab", "c"]` and `["a", "bc"]` apart.
         hasher.update(&(part.len() as u64).to_be_bytes()).update(part);
     }
 

@@ -4,7 +4,8 @@ use covey_types::NodeId;
 
 use super::error::BadRow;
 
-/// Node, with the last addresses of its lobby and of its fabric, as multiaddresses.
+/// A node's id, its last known lobby addresses (for discovery and joining), and its last known
+/// fabric addresses (for traffic between members). The addresses are libp2p multiaddresses.
 pub type StoredAddresses = (NodeId, Vec<String>, Vec<String>);
 
 /// Converts a column value to a node id; a wrong length is a damaged row of `table`.

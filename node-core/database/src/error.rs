@@ -1,7 +1,8 @@
 //! Errors of the store.
 //!
 //! The errors distinguish a damaged file from a disk that refuses access, because the remedies
-//! differ: a damaged file has to be quarantined, whereas a disk may recover.
+//! differ: a damaged file has to be *quarantined* (moved aside, and replaced by an empty database),
+//! whereas a disk may recover.
 
 use std::path::{Path, PathBuf};
 
@@ -44,7 +45,7 @@ pub enum StoreError {
     },
 }
 
-/// Damage of a file.
+/// Way in which a database file is damaged.
 #[derive(Debug, thiserror::Error)]
 pub enum Damage {
     /// SQLite cannot read the file.
@@ -53,10 +54,11 @@ pub enum Damage {
     /// A page or an event is damaged.
     #[error("{0}")]
     Page(String),
-    /// The file had content, and is missing or empty.
+    /// The file is missing or empty, although the node has stored data in it before.
     #[error("its content is lost")]
     Gone,
-    /// The file is older than the recovery file, so it has lost recent writes.
+    /// The file has lost recent writes. This shows in the recovery file beside it, which records
+    /// how far the database had got.
     #[error("it is older than the recovery file")]
     Older,
     /// A row does not match its table.

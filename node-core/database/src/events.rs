@@ -133,8 +133,11 @@ fn numbers_of(event: &EventRecord) -> [i64; 3] {
 /// Event as the columns of a row. Nodes and the kind are given by their database ids.
 #[derive(Debug)]
 pub(super) struct EventRow {
+    /// Node that recorded the event.
     pub(super) origin: i64,
+    /// Position of the event in its origin's log.
     pub(super) seq: i64,
+    /// Wall-clock time in milliseconds. With `counter`, it forms the event's timestamp.
     pub(super) wall: i64,
     pub(super) counter: i64,
     pub(super) kind: i64,
@@ -145,6 +148,7 @@ pub(super) struct EventRow {
     pub(super) parent_node: Option<i64>,
     pub(super) parent_seq: Option<i64>,
     pub(super) payload_json: String,
+    /// Checksum of the event.
     pub(super) sum: i64,
 }
 
@@ -185,7 +189,8 @@ impl EventRow {
         })
     }
 
-    /// Returns `true` if the event has no agent, no correlation and no parent.
+    /// Returns `true` if the event has no agent, no correlation and no parent. Such rows can be
+    /// inserted with a shorter, faster statement.
     pub(super) fn is_plain(&self) -> bool {
         self.agent.is_none() && self.correlation.is_none() && self.parent_node.is_none()
     }
@@ -254,14 +259,14 @@ fn number_at(row: &SqliteRow, index: usize) -> Option<u64> {
     u64::try_from(value).ok()
 }
 
-/// Returns the name of an event's kind: the one that the application reported, or else the tag in
-/// `json`, the encoded payload.
+/// Returns the name of an event's kind. An application's event carries its own name, such as
+/// `shop.order`. For a built-in event, the name is the serde tag in `json`, the encoded payload.
 pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
     if let EventKind::Reported(AppEvent { kind, .. }) = kind.base_kind() {
         return kind.as_str();
     }
 
-    // The tag of a payload is its first field.
+    // The JSON starts with `{"kind":"NAME"`, so the name can be cut out without parsing the rest.
     json.strip_prefix(r#"{"kind":""#).and_then(|rest| rest.split('"').next()).unwrap_or_default()
 }
 

@@ -1,12 +1,13 @@
-//! Data of a node on disk: profile, shared values, events, known addresses.
+//! A node's data on disk: its profile, the values that members share, events, and known addresses.
 //!
-//! One SQLite database in write-ahead mode. A single task holds the writing connection; the task
-//! commits queued jobs together, and acknowledges an append only after the sync of the commit.
-//! Readers use separate connections and never wait for the writer.
+//! The *store* is one SQLite database in write-ahead mode. An *append* is a request to write some
+//! records. A single task holds the writing connection, commits queued appends together, and
+//! acknowledges them once the commit is synced. Readers use separate connections and never wait for
+//! the writer.
 //!
 //! # Invariants
 //!
-//! - **S1 Whole.** The records of one append are on disk all or none.
+//! - **S1 Whole.** Either all records of an append are on disk, or none.
 //! - **S2 Ordered.** A later append replaces the values of an earlier one, and is never on disk
 //!   without it.
 //! - **S3 Honest.** An append is acknowledged after the sync of its commit. After a failure, every
@@ -15,13 +16,14 @@
 //! - **S4 Careful.** A damaged database, or one of another format, is refused and left unchanged.
 //! - **S5 Contiguous.** The events of each node are on disk without gaps, from the first to the
 //!   last; removal starts with the oldest.
-//! - **S6 Never again.** An incarnation or event number is in the recovery file beside the database
-//!   before any member learns of it, so that a node that lost its database repeats none.
+//! - **S6 Never again.** A node numbers its events and its starts (*incarnations*). Each number is
+//!   recorded in the *recovery file* beside the database before any member learns of it. Even a
+//!   node that has lost its database therefore never uses a number twice.
 //!
 //! # Not here
 //!
-//! The driver holds the lock that keeps two nodes out of one folder, and reacts to a damaged
-//! database.
+//! The node's event loop (the *driver*) holds the lock that keeps two nodes out of one folder, and
+//! reacts to a damaged database.
 
 mod checksum;
 mod columns;

@@ -1,4 +1,4 @@
-//! Reads the data for the start of a node.
+//! Reads the stored data that a node needs at startup.
 //!
 //! `Store::open` loads the data once, and the node's state machine starts from the result. Values
 //! are *sealed*, which means that they end with a checksum of their row. A single row that fails
@@ -71,6 +71,7 @@ async fn load_tables(connection: &mut SqliteConnection) -> Result<StoredState, L
     let addresses = load_addresses(connection).await?;
 
     Ok(StoredState {
+        // These two are kept in other files of the data folder, not in the database.
         catalogs: Vec::new(),
         running_stacks: Vec::new(),
         incarnation,
@@ -80,13 +81,14 @@ async fn load_tables(connection: &mut SqliteConnection) -> Result<StoredState, L
         writes_since,
         locals,
         event_extents,
+        // Events are numbered from 1, unless this database replaces a lost one.
         events_from: events_from.unwrap_or(1),
         events,
         addresses,
     })
 }
 
-/// Returns the last incarnation; `None` in a new database.
+/// Returns the last incarnation (the number of the node's latest start); `None` in a new database.
 pub(super) async fn incarnation(
     connection: &mut SqliteConnection,
 ) -> Result<Option<Incarnation>, LoadError> {
@@ -118,6 +120,7 @@ async fn read_single(
         .await
 }
 
+/// Reads the values that are replicated to all members: one write for each key and writing node.
 async fn load_shared(connection: &mut SqliteConnection) -> Result<Vec<SharedWrite>, LoadError> {
     let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
         sql::query_as("SELECT key, stamp, value FROM shared").fetch_all(connection).await?;

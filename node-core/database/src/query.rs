@@ -70,8 +70,8 @@ impl StoreEventQuery {
     const MAX_KINDS: usize = 64;
 }
 
-/// Position of an event in the global order, which is the same on every node; stays valid after
-/// appends.
+/// Marks an event's position in the time order of all events. A cursor means the same on every
+/// node, and stays valid when events are added.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct EventCursor {
     wall: Wall,
@@ -121,8 +121,8 @@ pub struct StoreEventPage {
 
 /// Loads up to `limit` consecutive events of `origin`, starting at sequence number `first`.
 ///
-/// Stops at a gap, and at the first boundary between batches at which the events would exceed
-/// `REPAIR_SIZE`, the size of a message to another node.
+/// Stops at a gap, or when the events outgrow `REPAIR_SIZE`, the size of a message to another node.
+/// That size limit never splits a *batch*, a group of events that were recorded together.
 pub(super) async fn load(
     pool: &SqlitePool,
     origin: NodeId,
@@ -165,6 +165,7 @@ pub(super) async fn page(
         // No stored event has any of the requested kinds.
         Some(kinds) if kinds.is_empty() => return Ok(StoreEventPage::default()),
         Some(kinds) => kinds,
+        // From here on, an empty list means that all kinds match.
         None => Vec::new(),
     };
 
@@ -179,6 +180,7 @@ pub(super) async fn page(
         push_union(&mut sql, query, &kinds, row_limit);
     }
     sql.push(" LIMIT ").push_bind(row_limit);
+    // The SQL varies with the filters, so the prepared statement is not cached.
     let statement = sql.build().persistent(false);
 
     let mut rows = statement.fetch(pool);

@@ -22,13 +22,13 @@ const TABLES: &str = include_str!("../migrations/0009_tables.sql");
 
 /// Migration steps: step `n` leads from format `OLDEST_FORMAT + n` to the next.
 ///
-/// The database is opened first, so its format is what makes an older version of Covey refuse a
-/// data folder. An incompatible change to any other file in the folder therefore needs a step too,
-/// even one that is only `SELECT 1`.
+/// This format also guards the rest of the data folder: a node opens the database first, and an
+/// older Covey stops when it finds a newer format. So if you change any other file in the folder
+/// incompatibly, add a step here too, even if it is only `SELECT 1`.
 ///
-/// `covey node store refill` passes this check, and replaces only the database and the Raft stores.
-/// Such a change must therefore also raise the format of the recovery file, which stops that
-/// command.
+/// In that case, also raise the format of the recovery file. Otherwise a user could get around the
+/// guard with `covey node store refill`, which replaces only the database and the Raft stores, and
+/// the older Covey would go on to read the changed file.
 pub(super) const STEPS: &[&str] = &[];
 
 /// Format that this version writes.

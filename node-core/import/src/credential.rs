@@ -3,7 +3,7 @@
 //! These heuristics decide which variables become secrets, which values a diff hides, and when an
 //! export warns about its contents.
 
-/// Endings of the words by which the name of a variable suggests a credential.
+/// A variable looks like a credential if a word in its name ends in one of these, as in `APIKEY`.
 const CREDENTIAL_WORDS: [&str; 14] = [
     "AUTH",
     "CREDENTIAL",
@@ -20,7 +20,7 @@ const CREDENTIAL_WORDS: [&str; 14] = [
     "SECRET",
     "TOKEN",
 ];
-/// Beginnings of private keys, and of the tokens of widespread services.
+/// Prefixes of private keys and of well-known API tokens.
 const CREDENTIAL_PREFIXES: [&str; 8] =
     ["-----BEGIN", "AKIA", "eyJ", "ghp_", "github_pat_", "glpat-", "sk-", "xoxb-"];
 /// Minimum length of a value that is recognized within a longer text. Shorter ones, such as `1`,

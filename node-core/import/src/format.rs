@@ -1,4 +1,4 @@
-//! Formats of files, and the choice of their reader.
+//! Recognizes the format of a file, and hands the file to the matching reader.
 //!
 //! The entry points of an import are here: [`plan_file`] for a file in a folder, and [`plan_text`]
 //! for a bare text. Both choose the reader by the name of the file.
@@ -37,8 +37,8 @@ impl FileFormat {
     pub fn of(name: &Path, text: &str) -> Option<Self> {
         let format = Self::by_name(name)?;
 
-        // A file with a syntax error keeps the format of its name, so that its plan shows the
-        // error.
+        // If the file has a syntax error, trust its name. The import will then report the error,
+        // which is more helpful than "unknown format".
         let has_steps = match format {
             Self::Compose => {
                 let Ok(root) = Yaml::read(text, |text| Ok(text.to_owned())) else {

@@ -1,8 +1,8 @@
 //! Import: turns compose files, Procfiles and the MCP servers of assistants into plans of agents.
 //!
-//! A plan lists the agents in start order, their access, and every difference between them and
-//! the file. Comparing the plan with a cluster gives the steps that apply the file. An export goes
-//! the other way: it writes a file that describes the cluster as it is.
+//! A plan lists the agents in start order, what they may access, and where they differ from the
+//! file. Comparing the plan with a cluster gives the steps that apply the file. An export goes the
+//! other way: it writes a file that describes the cluster as it is.
 //!
 //! # Not here
 //!

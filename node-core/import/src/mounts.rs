@@ -1,4 +1,4 @@
-//! Classes for the mounts of a stack, as a function of facts about its computer.
+//! Classifies a stack's mounts, based on facts about the computer that has their files.
 //!
 //! The *class* of a mount says what happens to its files when the stack moves: data follows the
 //! stack in snapshots, a network share is reachable from elsewhere, and other files keep the stack

@@ -1,7 +1,7 @@
 //! Texts of agents and schedules that are stored without encryption.
 //!
-//! The plan, the export and the report on a stolen computer all use these texts. They come from the
-//! serialized form, so a new field is covered without a change here.
+//! The plan, the export and the report on a stolen computer all search these texts for passwords.
+//! We collect them from the serialized form, so a new field is covered without a change here.
 
 use covey_types::agent::{AgentSpec, Runtime};
 use serde::Serialize;
@@ -9,7 +9,8 @@ use serde_json::Value;
 
 use crate::{credential, schedule::ImportedSchedule};
 
-/// Fields that hold identifiers. A password such as `postgres` occurs in them by chance.
+/// Fields that hold identifiers, and are not searched. A weak password such as `postgres` would
+/// match the name of an image or a user by chance.
 const IDENTIFIER_FIELDS: [&str; 14] = [
     "adopted",
     "compose_name",
@@ -41,6 +42,7 @@ impl PlainField {
     /// Lists the texts of an agent, including the files in its specification.
     pub(crate) fn of_agent(spec: &AgentSpec) -> Vec<Self> {
         let mut spec = spec.clone();
+        // The document only says where the compose file is stored, so it needn't be searched.
         spec.set_document(None);
 
         // The contents of files are bytes, so they are taken out and decoded here.
@@ -121,7 +123,7 @@ fn collect(path: &[String], value: &Value, fields: &mut Vec<PlainField>) {
             }
         }
         Value::Object(entries) => {
-            // A key that the user has chosen may equal the name of an identifier field.
+            // Skip identifier fields, but not a label or service that happens to be called `user`.
             let is_map = path.last().is_some_and(|key| MAP_FIELDS.contains(&key.as_str()));
             for (key, entry) in entries {
                 if is_map || !IDENTIFIER_FIELDS.contains(&key.as_str()) {

@@ -1,4 +1,4 @@
-//! Schedules as a file states them.
+//! Schedules, in the form in which they are written in a file.
 //!
 //! At the times of its cron line, a schedule either runs a command (a *job*) or calls a method of
 //! an agent (a *task*). The same types serve for the import and for the export.
@@ -30,7 +30,7 @@ pub struct ImportedSchedule {
     pub alone: AloneRule,
     /// Name of the computer that runs the job; `None`: the least busy one.
     pub on: Option<String>,
-    /// Command of each run, without the id of a computer.
+    /// The command to run. Its `node` must be unset, because a file names the computer with `on`.
     pub job: Option<JobSpec>,
     pub task: Option<ImportedTask>,
 }

@@ -14,9 +14,9 @@ use crate::files::{DiskAccess, FileReader};
 /// Choices of the user for an import.
 #[derive(Clone, Debug, Default)]
 pub struct ImportOptions {
-    /// Values for the references in the file; they take precedence over the file `.env`.
+    /// Values for `${NAME}` references in the file. They take precedence over `.env`.
     pub environment: BTreeMap<String, String>,
-    /// Beginning of the name of each agent.
+    /// Prefix for the agents' names, so that one file can be imported several times.
     pub prefix: Option<Name>,
     /// Profiles of services to include.
     pub profiles: Vec<String>,
@@ -26,7 +26,7 @@ pub struct ImportOptions {
     pub overrides: Vec<PathBuf>,
     /// Name of the project in Compose, as with its option `--project-name`.
     pub name: Option<String>,
-    /// Folder in which relative paths begin; by default the folder of the file.
+    /// Folder against which relative paths are resolved; by default the file's folder.
     pub folder: Option<PathBuf>,
     /// Files that are read in place of `.env`.
     pub env_files: Vec<PathBuf>,
@@ -65,8 +65,8 @@ pub(crate) struct ImportSource<'a> {
 impl ImportOptions {
     /// Returns the prefix of a stack's containers, networks and volumes.
     ///
-    /// A project with a stated `name` has no prefix and keeps the names that Compose gave them, so
-    /// that two computers can each adopt a project of that name.
+    /// If `name` is set, only the agent is prefixed, and these keep the names that Compose gave
+    /// them. Two computers can then each adopt a project called `wiki`, under different prefixes.
     pub(crate) fn engine_prefix(&self) -> Option<&Name> {
         if self.name.is_some() { None } else { self.prefix.as_ref() }
     }
@@ -90,7 +90,8 @@ impl From<String> for ImportError {
     }
 }
 
-/// Returns the error for a text that needs `subject` from the folder of its file.
+/// Returns the error for a file that refers to `subject` in its folder, when we were given only the
+/// file's text and don't know the folder.
 pub(crate) fn needs_folder(subject: &str) -> String {
     format!("needs {subject} beside the file: choose the file in its folder")
 }

@@ -1,10 +1,11 @@
-//! Compose text of a stack: the files, variables and options from which its plan was made.
+//! The *sources* of a stack: the compose files, variables and options from which it was planned.
+//! Messages and other modules also call them the stack's *text*.
 //!
-//! The cluster stores the text, so that any computer can show it, edit it and plan it again.
+//! The cluster stores the sources, so that any computer can show them, edit them and plan again.
 //!
 //! # Not here
 //!
-//! The storage of the text as secrets: `covey_node`.
+//! Storing the sources as secrets: `covey_node`.
 
 mod diff;
 mod env_file;

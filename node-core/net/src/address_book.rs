@@ -39,14 +39,15 @@ struct BookEntry {
     last_write: u64,
 }
 
-/// Source of an address, best first: a listed address never displaces a proven one.
+/// How an address was learned, most reliable first. `Reached` and `Heard` addresses are *proven*,
+/// because this node has seen the peer use them. A listed address never displaces a proven one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum AddressOrigin {
     /// Address of an established connection.
     Reached,
-    /// Source address of a datagram of the node.
+    /// Address from which the node sent a multicast datagram.
     Heard,
-    /// Address listed by the node or by another node.
+    /// Address that the node, or another node, reported in a message. It may be unreachable.
     Listed,
 }
 
@@ -63,8 +64,9 @@ struct KnownAddress {
 }
 
 impl NodeAddresses {
-    /// Adds addresses in front of the older ones of the same origin, and drops the oldest beyond
-    /// the limit of that origin. An address that is known from a better origin keeps that origin.
+    /// Adds addresses as the newest of their origin. If that origin then has too many addresses,
+    /// its oldest are dropped. An address that is already known from a better origin stays as it
+    /// is.
     fn add(&mut self, origin: AddressOrigin, mut addresses: Vec<Multiaddr>) {
         let limit = if origin == AddressOrigin::Listed {
             MAX_LISTED_ADDRESSES
@@ -131,7 +133,7 @@ impl AddressBook {
         book
     }
 
-    /// Sets the members, whose entries outlast those of other nodes.
+    /// Sets the cluster's members. When the book is full, their entries are evicted last.
     pub(super) fn set_members(&self, members: BTreeSet<NodeId>) {
         self.0.lock().members = members;
     }
@@ -168,12 +170,14 @@ impl AddressBook {
         state.entries.get(&node).map(|entry| entry.lobby.all()).unwrap_or_default()
     }
 
-    /// Returns the fabric addresses of a member, best first: those at which it was reached, then
-    /// its proven lobby addresses with the port of the fabric, then `listed_addresses` and other
-    /// listed ones.
+    /// Returns the fabric addresses of a member, best first:
     ///
-    /// The listed addresses are rotated by `attempt`, the number of earlier dials, so that each of
-    /// them is eventually among the first [`MAX_DIAL_ADDRESSES`].
+    /// 1. its proven fabric addresses,
+    /// 2. its proven lobby addresses, with the port replaced by its fabric port,
+    /// 3. `listed_addresses`, and the listed addresses in the book.
+    ///
+    /// A dial tries only the first [`MAX_DIAL_ADDRESSES`]. So that every listed address gets a
+    /// turn, they are rotated according to `attempt`, the number of earlier dials.
     pub(super) fn fabric(
         &self,
         node: NodeId,
@@ -192,7 +196,7 @@ impl AddressBook {
         }
 
         if !listed_addresses.is_empty() {
-            // Each attempt advances by the number of addresses that a dial has left after the
+            // Rotate by as many listed addresses as fit into one dial, after leaving room for the
             // proven ones.
             let step = MAX_DIAL_ADDRESSES - 2 * MAX_KNOWN_ADDRESSES;
             let offset = (attempt * step) % listed_addresses.len();

@@ -25,7 +25,8 @@ pub struct NetConfig {
     /// by another instance on this machine, any free port is used; any other taken port is an
     /// error.
     pub lobby_port: u16,
-    /// Port of the fabric; as `lobby_port`, with [`DEFAULT_FABRIC_PORT`].
+    /// Port of the fabric. Follows the same rules as `lobby_port`, but its default is
+    /// [`DEFAULT_FABRIC_PORT`].
     pub fabric_port: u16,
     /// Local addresses to listen on; `0.0.0.0` or `::` is skipped if the machine lacks that address
     /// family.
@@ -34,8 +35,8 @@ pub struct NetConfig {
     pub lobby_sources: SourceScope,
     /// Enables discovery by multicast on the LAN.
     pub mdns: bool,
-    /// Folder in which instances on this machine publish their addresses, because multicast is
-    /// silent on loopback.
+    /// Folder through which nodes on the same machine find each other, because multicast does not
+    /// work over loopback. `None` turns this off.
     pub same_machine: Option<PathBuf>,
     /// Static addresses for discovery, in any form accepted by
     /// [`Net::lobby_dial`](super::Net::lobby_dial).

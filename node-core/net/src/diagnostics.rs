@@ -1,4 +1,4 @@
-//! Evidence of the networks for diagnosing why nodes do not find each other.
+//! Observations about the network that help to diagnose why nodes do not find each other.
 //!
 //! [`Net::evidence`](super::Net::evidence) collects these observations on request: the state of
 //! each discovery source, whether multicast passes, and whether other nodes reach this node's
@@ -12,15 +12,16 @@ use ts_rs::TS;
 
 use super::Network;
 
-/// State of a discovery source, or of a single place that it searches.
+/// State of one way to discover nodes, such as multicast or one configured DNS name.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct SourceReport {
     pub kind: SourceKind,
-    /// Searched address, name or folder; empty for a source without a specific place.
+    /// Address, DNS name or folder that is searched; empty if the source has none.
     pub target: String,
     pub state: SourceState,
     /// Time since the last attempt, in milliseconds; `None` before the first attempt.
     pub tried_ms_ago: Option<u64>,
+    /// Number of nodes found.
     pub found: u32,
     /// Error of the last attempt.
     pub error: Option<String>,
@@ -42,7 +43,7 @@ pub enum SourceKind {
     Dns,
     /// Addresses that members exchange about other members.
     Routing,
-    /// Join key, with which this node asks the nearby members of its cluster.
+    /// A join key: this node looks for nearby members of the cluster that issued the key.
     JoinKey,
 }
 
@@ -73,12 +74,13 @@ pub struct InterfaceAddress {
     pub up: bool,
 }
 
-/// Multicast of one address family on one interface.
+/// Result of testing multicast on one interface, for either IPv4 or IPv6.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MulticastCheck {
     pub interface: String,
     /// Address of the interface.
     pub ip: IpAddr,
+    /// Multicast group address.
     pub group: IpAddr,
     /// Set if a beacon sent by this node during the check came back.
     pub received: bool,
@@ -134,18 +136,18 @@ pub enum ProbeResult {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerCheck {
     pub node: NodeId,
-    /// Address at which the node was asked. Of several addresses, one that the node announced is
-    /// preferred.
+    /// Address to which the check was sent. If there were several, one that the node also
+    /// announced is preferred.
     pub address: Option<IpAddr>,
-    /// Address from which the node answered the multicast query at the start of the check. Of
-    /// several addresses, one at which the node was asked is preferred.
+    /// Address from which the node answered the multicast query at the start of the check. If there
+    /// were several, one to which the check was also sent is preferred.
     pub announced: Option<IpAddr>,
     pub result: Result<PeerAnswer, CheckFailure>,
 }
 
 impl PeerCheck {
-    /// Returns `true` if the node was asked at an address at which it announced itself. Only then
-    /// does a failure show that the path is blocked.
+    /// Returns `true` if the check went to the address from which the node has just announced
+    /// itself. Only then does a failure point to a blocked path, rather than to a stale address.
     #[must_use]
     pub fn was_asked_as_announced(&self) -> bool {
         self.announced.is_some() && self.announced == self.address
@@ -156,10 +158,10 @@ impl PeerCheck {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerAnswer {
     pub version: String,
-    /// Lead of the node's clock over this node's clock, in milliseconds; exact to half a round
-    /// trip.
+    /// Milliseconds by which the node's clock is ahead of ours. Accurate to half a round trip.
     pub clock_ms: i64,
-    /// Reachability of this node's lobby and fabric; `None` if not probed.
+    /// Whether the node could connect to our lobby port and our fabric port, in this order; `None`
+    /// if it did not try.
     pub reached: Option<(ProbeResult, ProbeResult)>,
 }
 
@@ -189,7 +191,7 @@ pub struct DuplicateIdentity {
     pub later: bool,
 }
 
-/// Evidence of both networks.
+/// All observations about the lobby and the fabric.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Evidence {
     /// Addresses of this machine except loopback.

@@ -1,10 +1,10 @@
 //! Detection of a duplicate identity: another machine runs with a copy of this node's data folder.
 //!
 //! Two machines with the same key look like a single node at two places: they receive messages
-//! meant for each other, and both write one history. They cannot connect under their own key,
-//! because libp2p mistakes a peer with the local key for the local node. A node that suspects a
-//! duplicate therefore connects under a temporary key, and the handshake proves that the other
-//! machine holds the node's own key.
+//! meant for each other, and both write to the same event history. They cannot connect under their
+//! own key, because libp2p mistakes a peer with the local key for the local node. A node that
+//! suspects a duplicate therefore connects under a temporary key, and the handshake proves that the
+//! other machine holds the node's own key.
 //!
 //! The process with the shorter uptime stops. If the uptimes are too close to compare, the process
 //! with the greater instance number stops. Both processes reach this decision independently.
@@ -44,7 +44,8 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 const QUERY_INTERVAL: Duration = Duration::from_secs(5);
 /// Maximum number of recently queried addresses that are remembered.
 const MAX_QUERIED_ADDRESSES: usize = 256;
-/// Difference of uptimes that counts as a tie. It exceeds the duration of a request.
+/// Uptimes that differ by less than this count as a tie. It exceeds `QUERY_TIMEOUT`, because the
+/// other uptime may be that much out of date when it arrives.
 const UPTIME_TOLERANCE: Duration = Duration::from_secs(6);
 /// Time for which a stopping node still answers queries, which take a few hundred milliseconds at
 /// most.
@@ -81,7 +82,8 @@ impl DetectedDuplicate {
     }
 }
 
-/// Verifies sightings of a duplicate identity and reports real ones to the driver. Cancel safe.
+/// Checks each *sighting*, an address at which another process seems to use this node's id, and
+/// reports confirmed duplicates to the node's event loop. Cancel safe.
 pub(super) async fn run(
     node: NodeId,
     instance: ProcessInstance,

@@ -58,7 +58,7 @@ pub enum SendError {
     TooLong(usize),
 }
 
-/// Reason why a typed address leads to no node.
+/// Reason why no node was reached at an address that a user entered.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DialAddressError {
     /// Malformed address: expected `host`, `host:port`, or a multiaddress.

@@ -55,9 +55,10 @@ const MAX_READ_BYTES: usize = 64 << 10;
 /// Held by a tunnel for as long as it is open.
 #[derive(Debug, Default)]
 pub(crate) struct TunnelGuard {
-    /// Counts the tunnel among those of its connection.
+    /// Shared by all tunnels of one connection, so that its reference count tells how many are
+    /// open.
     _connection: Arc<()>,
-    /// Counts the tunnel among those that this node opened.
+    /// Permit under the limit on outgoing tunnels; `None` for an incoming tunnel.
     _permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -125,7 +126,7 @@ impl AsyncWrite for FabricTunnel {
 
 /// Receiver of members' frames and tunnels: the hot path, which bypasses the driver.
 pub trait FrameSink: Send + Sync + 'static {
-    /// Takes frames of a member; frames of the same flow arrive in sending order.
+    /// Takes frames from a member. Frames of the same traffic class arrive in the order sent.
     ///
     /// Called from the task that reads the member's stream, so it must not block, or later frames
     /// of the member are delayed. A frame is a slice of a read buffer of up to 128 KiB and keeps

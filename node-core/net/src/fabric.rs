@@ -8,9 +8,9 @@
 //!
 //! - **F1 Members only.** A connection of a peer outside the allow list is closed before any
 //!   protocol handles it.
-//! - **F2 Reported once.** A member is reported to the driver when it first accepts a stream, and
-//!   again when its last connection closes; a peer that closes at once is never reported. Each
-//!   further connection in between is reported as `Input::Renewed`.
+//! - **F2 Reported once.** The driver gets `Input::Connected` when a member first accepts a stream,
+//!   and `Input::Disconnected` when its last connection closes. Each further connection in between
+//!   is reported as `Input::Renewed`. A peer that closes at once is never reported as connected.
 
 mod behaviour;
 mod dials;
@@ -66,19 +66,19 @@ pub(super) enum FabricCommand {
     Publish(Publication),
     /// Replaces the allow list.
     Allow(BTreeSet<NodeId>),
-    /// Opens a connection, in addition to any existing one.
+    /// Opens a connection, in addition to any existing one. The strings are multiaddresses to try.
     Dial(NodeId, Vec<String>),
     /// Closes every connection to a member.
     Disconnect(NodeId),
-    /// Opens a tunnel to a member; the sender is dropped on failure.
+    /// Opens a tunnel (a raw byte stream) to a member. On failure, `reply` is dropped.
     OpenTunnel {
         to: NodeId,
         permit: Option<OwnedSemaphorePermit>,
         reply: oneshot::Sender<FabricTunnel>,
     },
-    /// Announces this node as a holder of content.
+    /// Tells the other members that they can download this content from this node.
     Provide(ContentId),
-    /// Searches the members that hold content; the sender is dropped at the end.
+    /// Searches for members that have this content. The sender is dropped when the search ends.
     FindProviders(ContentId, mpsc::Sender<NodeId>),
     /// Reports the state of the routing table and the TCP port of the fabric.
     Report(oneshot::Sender<(SourceReport, Option<u16>)>),
@@ -95,7 +95,7 @@ pub(super) struct FabricParts {
     pub(super) book: AddressBook,
     /// Queue to the driver.
     pub(super) events: mpsc::Sender<NetEvent>,
-    /// Receiver of members' frames.
+    /// Receives the messages of agents and of Raft, which bypass the driver.
     pub(super) sink: Arc<dyn FrameSink>,
     /// `true` if loopback addresses are published too, for other instances on this machine.
     pub(super) same_machine: bool,
@@ -109,14 +109,16 @@ pub(super) struct Fabric {
     book: AddressBook,
     outbox: DriverOutbox,
     members: ConnectedMembers,
-    /// Members whose connections are accepted (F1).
+    /// Allow list: connections from any other peer are closed at once.
     allowed: BTreeSet<NodeId>,
     dials: Dials,
     providers: Providers,
+    /// Addresses on which the fabric currently listens.
     listening: Vec<Multiaddr>,
     same_machine: bool,
     /// Time at which the last Kademlia query ended.
     last_query: Option<Instant>,
+    /// Reports from the lanes' writer tasks about streams that they can no longer write to.
     broken_streams: mpsc::Receiver<BrokenStream>,
 }
 
@@ -309,10 +311,12 @@ impl Fabric {
     }
 
     fn on_established(&mut self, peer: PeerId, connection: ConnectionId, remote: &Multiaddr) {
+        // A connection is *requested* if it comes from a dial that the driver asked for.
         let is_requested = self.dials.end_dial(connection).is_some();
         let Some(node) = node_of(&peer) else { return };
 
-        // An incoming connection does not show at which port the member listens.
+        // Only a dialled address is worth remembering. An incoming connection does not show at
+        // which port the member listens.
         if is_requested {
             let reached = vec![address::without_peer(remote)];
             self.book.add_fabric_addresses(node, AddressOrigin::Reached, reached);
@@ -347,6 +351,7 @@ impl Fabric {
         let failure = failure_of(error);
         tracing::debug!(peer = ?node, ?failure, %error, "dial failed");
 
+        // If a different node answered at one address, the other addresses get another try.
         let remaining = dial.remaining_addresses(error);
         match peer_of(node) {
             Some(peer) if !remaining.is_empty() => self.dial_at(node, peer, remaining),
@@ -370,7 +375,8 @@ impl Fabric {
                     acceptance,
                 );
 
-                // Gossip is dropped if the driver is busy, because anti-entropy repairs the loss.
+                // Gossip is dropped if the driver is busy. Members regularly compare their state,
+                // which repairs the loss.
                 if let Some((from, publication)) = valid_publication {
                     self.outbox.offer(Input::Published { from, publication });
                 }
@@ -467,12 +473,14 @@ impl Fabric {
 
     /// Reopens broken lanes, and closes connections that a newer connection has replaced.
     fn on_tick(&mut self) {
+        // If another program had the configured port, move there once it is free.
         self.listeners.reclaim(&mut self.swarm, Instant::now());
 
         for idle in self.members.reopen() {
             self.open_lane(idle.peer, idle.connection, idle.lane);
         }
 
+        // Older connections that still carry tunnels are probed, and stay open while they answer.
         for member in self.members.pruned_by(self.node) {
             for (connection, probe) in member.next_probes() {
                 self.swarm.behaviour_mut().lanes.open(member.peer, connection, probe);

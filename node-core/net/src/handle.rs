@@ -45,7 +45,7 @@ pub struct Net {
     tunnels: Arc<Semaphore>,
 }
 
-/// Sources of evidence for diagnosing discovery.
+/// Inputs of `Net::evidence` that it does not get from the tasks of the lobby and the fabric.
 #[derive(Clone, Debug)]
 pub(super) struct EvidenceSources {
     /// Multicast beacons, unless multicast is off.
@@ -84,7 +84,8 @@ impl Net {
         }
     }
 
-    /// Sends a frame to a connected member: the hot path, without a lock and without waiting.
+    /// Sends a frame (an encoded agent message) to a connected member. This is the hot path: it
+    /// takes no lock and never waits.
     ///
     /// Frames arrive in sending order and at most once. Frames in flight are lost with the
     /// connection.
@@ -121,13 +122,13 @@ impl Net {
         Ok(Box::new(tunnel))
     }
 
-    /// Announces this node to the members as a holder of content. The announcement is dropped if
-    /// the queue is full.
+    /// Tells the members that they can download `content` from this node. The announcement is
+    /// dropped if the queue is full.
     pub fn provide(&self, content: ContentId) {
         let _ = self.fabric.try_send(fabric::FabricCommand::Provide(content));
     }
 
-    /// Searches the nodes that announced themselves as holders of content; they arrive as they are
+    /// Searches for nodes that have announced `content`. They arrive on the channel as they are
     /// found, within about three seconds.
     pub async fn providers(&self, content: ContentId) -> mpsc::Receiver<NodeId> {
         let (provider_sender, providers) = mpsc::channel(PROVIDER_QUEUE);
@@ -165,7 +166,7 @@ impl Net {
         self.send_to_fabric(fabric::FabricCommand::Disconnect(peer)).await;
     }
 
-    /// Sets the description of this node that is sent to addresses typed by a person.
+    /// Sets the greeting with which this node introduces itself at an address that a user entered.
     pub async fn set_hello(&self, hello: Hello) {
         self.send_to_lobby(lobby::LobbyCommand::SetHello(hello)).await;
     }
@@ -176,7 +177,7 @@ impl Net {
         self.send_to_lobby(lobby::LobbyCommand::Request { ticket, to, request }).await;
     }
 
-    /// Records lobby addresses listed for a node.
+    /// Records lobby addresses at which `node` is said to listen, for later dials.
     pub async fn lobby_located(&self, node: NodeId, addresses: Vec<String>) {
         self.send_to_lobby(lobby::LobbyCommand::Located(node, addresses)).await;
     }
@@ -218,8 +219,8 @@ impl Net {
             Err(_) => (None, None),
         };
 
-        // The multicast check precedes the check of the peers, because only a response to it proves
-        // that a node currently announces itself.
+        // Check multicast first. The nodes answer with fresh announcements, which tell the peer
+        // check below who is really on the LAN now, and at which address.
         let started_at = Instant::now();
         let multicast = match &self.evidence_sources.beacons {
             Some(beacons) => Some(beacons.check().await),
@@ -228,6 +229,7 @@ impl Net {
 
         let (reply, peers_receiver) = oneshot::channel();
         let check = lobby::LobbyCommand::Check {
+            // Port 0 stands for a fabric that is not listening.
             fabric_port: fabric_port.unwrap_or_default(),
             started_at,
             reply,
@@ -264,7 +266,7 @@ impl Net {
         }
     }
 
-    /// Processes a sighting of a duplicate identity.
+    /// Acts as if another process with this node's id had been seen at the address `lobby`.
     #[cfg(test)]
     pub(super) async fn on_duplicate_identity(&self, lobby: std::net::SocketAddr) {
         self.send_to_lobby(lobby::LobbyCommand::Suspect(lobby)).await;

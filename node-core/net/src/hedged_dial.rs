@@ -1,9 +1,11 @@
 //! Hedged dials, which notice at once when a blocked network path works again.
 //!
-//! TCP repeats the first segment of a connection only after a second. A hedged dial starts an
-//! additional attempt every [`DIAL_INTERVAL`], which replaces the previous additional attempt; the
-//! first attempt to succeed becomes the connection (hedged requests: Dean and Barroso, *The Tail at
-//! Scale*, 2013). The original attempt continues, for paths with a longer round trip.
+//! If a TCP SYN is lost, the system resends it only after a second. So besides the original
+//! attempt, a hedged dial starts a fresh one, the *hedge*, every [`DIAL_INTERVAL`]. Each hedge
+//! replaces the previous hedge, and the first attempt to finish decides the result. The original
+//! attempt is never replaced, so a path with a long round trip still connects.
+//!
+//! See "hedged requests" in Dean and Barroso, *The Tail at Scale*, 2013.
 
 use std::{
     pin::Pin,

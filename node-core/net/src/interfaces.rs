@@ -39,7 +39,7 @@ pub(super) fn addresses() -> io::Result<Vec<InterfaceAddress>> {
         .collect())
 }
 
-/// Returns the IPv4 addresses of this machine except loopback, including those of tunnels.
+/// Returns the IPv4 addresses of this machine except loopback, including those of VPN interfaces.
 #[must_use]
 pub fn ipv4_addresses() -> Vec<IpAddr> {
     let addresses = addresses().unwrap_or_default();
@@ -75,8 +75,8 @@ fn without_unneeded_link_local(mut interfaces: Vec<Interface>) -> Vec<Interface>
     interfaces
 }
 
-/// Returns `true` if `peer` is in the network of this machine's IPv4 address `own_ip`: neither
-/// behind a router, nor at the other end of a tunnel.
+/// Returns `true` if `peer` is on the same LAN as this machine's IPv4 address `own_ip`, and so is
+/// neither behind a router nor at the other end of a VPN.
 #[must_use]
 pub fn is_on_link(own_ip: IpAddr, peer: IpAddr) -> bool {
     interfaces().unwrap_or_default().iter().any(|interface| contains(interface, own_ip, peer))
@@ -131,8 +131,9 @@ fn is_in_subnet(interface: &Interface, peer: IpAddr) -> bool {
     prefix_len > 0 && common_bits >= u32::from(prefix_len)
 }
 
-/// Returns a link per IPv4 address, and a link per interface for IPv6. Links beyond the maximum are
-/// dropped, first those with only a link-local address, typical of virtual machines and containers.
+/// Returns one link for each IPv4 address, and one for each interface with IPv6. If there are too
+/// many, those with only a link-local address are dropped first, because they typically belong to
+/// virtual machines and containers.
 fn links_of(interfaces: Vec<Interface>) -> Vec<MulticastLink> {
     let mut links: Vec<MulticastLink> = Vec::new();
     for interface in interfaces.into_iter().filter(is_usable) {

@@ -15,9 +15,9 @@
 //!   within a message ends there, and the message starts again on the next stream.
 //! - **L3 Bounded.** Each queue is bounded in messages and in bytes, and each message in bytes.
 //!
-//! A tunnel is a further stream on the newest connection, opened for each connection of a client to
-//! an agent. It cannot move, so an older connection stays open while it has tunnels and answers
-//! probes.
+//! A *tunnel* is an extra stream that carries one client's connection to an agent. It is opened on
+//! the newest connection, but cannot move afterwards. An older connection therefore stays open as
+//! long as it has tunnels and still responds.
 //!
 //! `libp2p-stream` is not used, because it opens a stream on any connection to the peer, and L1
 //! requires a specific connection.
@@ -47,7 +47,7 @@ const LENGTH_PREFIX_BYTES: usize = 4;
 pub(super) enum Lane {
     /// Messages of the failure detector.
     Detect,
-    /// Messages of anti-entropy.
+    /// Anti-entropy: members compare their state, and send each other what gossip has lost.
     Repair,
     /// Agent migrations, and snapshots of agent state.
     Move,

@@ -2,8 +2,8 @@
 //!
 //! The *lobby* is open to every peer on the LAN: it announces the node, discovers other nodes, and
 //! answers requests limited in size and rate. The *fabric* connects the members: a connection from
-//! a peer outside the allow list is closed before any protocol handles it. Both networks prove the
-//! same Ed25519 key, which is the node id.
+//! a peer outside the allow list is closed before any protocol handles it. Both networks
+//! authenticate with the same Ed25519 key, whose public half is the node id.
 //!
 //! [`start`] returns a [`Net`] handle and a queue of [`NetEvent`]s. Frames of agent messages bypass
 //! the queue: reader tasks pass frames to the [`FrameSink`].

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-/// Maximum length of a frame or an anti-entropy message, in bytes: four times the largest
-/// specification with its files (1 MiB), so that a member can send everything it holds.
+/// Maximum length of a message between members, in bytes. The largest agent specification with its
+/// files takes 1 MiB, so this leaves ample room to send it in one message.
 pub const MAX_FRAME: usize = 4 * 1024 * 1024;
 
 /// Maximum length of a failure-detector message, in bytes; real messages are below 100 bytes.
@@ -37,7 +37,7 @@ pub(super) const FRAME_QUEUE: usize = 16 * 1024;
 /// Queued bytes per member and stream: four of the longest frames.
 pub(super) const QUEUE_BYTES: usize = 4 * MAX_FRAME;
 
-/// Queued events for the driver.
+/// Queued events for the *driver*, the node's event loop.
 pub(super) const EVENT_QUEUE: usize = 4096;
 /// Queued commands for a network.
 pub(super) const COMMAND_QUEUE: usize = 1024;
@@ -47,8 +47,8 @@ pub(super) const COMMAND_QUEUE: usize = 1024;
 pub(super) const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timeout of a dial including the handshake: four round trips of a second, between slow machines.
 pub(super) const DIAL_TIMEOUT: Duration = Duration::from_secs(8);
-/// Maximum number of addresses of a dial: the reached and the heard addresses of a node, and as
-/// many listed ones.
+/// Maximum number of addresses that one dial tries. Half is room for addresses at which the node
+/// was reached or from which it multicast. The other half is for addresses that were only reported.
 ///
 /// All are tried in parallel, so that a dial takes at most [`DIAL_TIMEOUT`].
 pub(super) const MAX_DIAL_ADDRESSES: usize = 4 * MAX_KNOWN_ADDRESSES;
@@ -75,8 +75,8 @@ pub(super) const PENDING_PER_ADDRESS: usize = 32;
 pub(super) const LOBBY_PER_ADDRESS: usize = 32;
 /// Lobby connections per peer.
 pub(super) const LOBBY_PER_PEER: u32 = 4;
-/// Maximum number of fabric connections per member. It covers the current one, a newer one, a
-/// crossing dial, and a few dead ones that are not closed yet.
+/// Maximum number of fabric connections per member. It covers the current one, a newer one, one
+/// that the peer dialled at the same time, and a few dead ones that are not closed yet.
 pub(super) const FABRIC_PER_PEER: u32 = 8;
 /// Maximum number of older connections per member that stay open for their tunnels. It leaves half
 /// of [`FABRIC_PER_PEER`] for new connections.
@@ -102,11 +102,11 @@ pub(super) const REQUESTS_IN_TOTAL: (u32, u32) = (400, 200);
 /// Addresses with a remembered request rate.
 pub(super) const MAX_RATE_LIMITED_ADDRESSES: usize = 1024;
 
-/// Interval of beacons on a link.
+/// Interval at which a node announces itself by multicast (sends a *beacon*).
 pub(super) const BEACON_INTERVAL: Duration = Duration::from_secs(30);
 /// Lifetime of an announcement: three intervals.
 pub(super) const BEACON_TTL: Duration = Duration::from_secs(90);
-/// Interval at which a present node is reported as found.
+/// Interval at which a node that is still around is reported to the driver as found again.
 pub(super) const FOUND_INTERVAL: Duration = Duration::from_secs(10);
 /// First back-off after a failed dial attempt; doubles with every failure.
 pub(super) const DIAL_BACKOFF_MIN: Duration = Duration::from_secs(1);
@@ -114,11 +114,13 @@ pub(super) const DIAL_BACKOFF_MIN: Duration = Duration::from_secs(1);
 pub(super) const DIAL_BACKOFF_MAX: Duration = Duration::from_secs(30);
 /// Nodes with remembered addresses.
 pub(super) const MAX_KNOWN_NODES: usize = 1024;
-/// Remembered addresses per node and network, separately for reached and for heard ones.
+/// Remembered addresses per node and network. The limit applies once to addresses at which the node
+/// was reached, and once to those from which it multicast.
 pub(super) const MAX_KNOWN_ADDRESSES: usize = 8;
-/// Remembered listed addresses per node and network: machines with many containers have dozens.
+/// Remembered addresses per node and network that were only reported, and may not work. Machines
+/// with many containers report dozens.
 pub(super) const MAX_LISTED_ADDRESSES: usize = 64;
-/// Polling interval of the folder of this machine's instances.
+/// Interval for polling the folder through which the nodes on this machine find each other.
 pub(super) const SAME_MACHINE_INTERVAL: Duration = Duration::from_secs(1);
 /// Instances on this machine that are considered.
 pub(super) const MAX_SAME_MACHINE_INSTANCES: usize = 64;
@@ -132,14 +134,14 @@ const _: () = assert!(LOBBY_REQUESTS * 2 <= LOBBY_STREAMS);
 /// Maximum number of streams on a connection between members; a further stream closes the
 /// connection.
 ///
-/// The default receive window of yamux allows 4,096 streams. The limit is lower, so that the rest
-/// of the window is free for the windows of fast streams to grow.
+/// The streams of a yamux connection share one receive window, which by default suffices for 4,096
+/// streams. We allow fewer, so that fast streams can grow their share into what is left.
 pub(super) const MAX_STREAMS: usize = 4_032;
 
 /// Maximum number of tunnels that a node opens. Together with the peer's tunnels, they leave half
 /// of [`MAX_STREAMS`] for lanes and closing tunnels.
 pub(super) const MAX_TUNNELS: usize = 1_024;
 
-/// Capacity of the queue of holders that a search for content has found. It equals the number of
-/// announcements that the routing table stores per content.
+/// Queued results of a search for the members that have some content. Kademlia stores this many
+/// providers for each piece of content.
 pub(super) const PROVIDER_QUEUE: usize = 20;

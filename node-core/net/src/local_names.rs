@@ -1,4 +1,4 @@
-//! Names of agents in multicast DNS, for devices on the local network that are not nodes.
+//! Announces agents in multicast DNS, so that devices without Covey can reach them as `NAME.local`.
 
 use std::{future::pending, time::Duration};
 
@@ -6,12 +6,12 @@ use covey_types::{Name, agent::Port};
 use mdns_sd::{DaemonEvent, IfKind, Receiver, ServiceDaemon, ServiceInfo};
 use tokio::time::sleep;
 
-/// Type of web services (RFC 6763, section 7), by which devices list them.
+/// DNS-SD service type under which devices browse for web servers (RFC 6763, section 7).
 const WEB_SERVICE: &str = "_http._tcp.local.";
 /// Type of the other services, whose protocol is unknown.
 const TCP_SERVICE: &str = "_covey-agent._tcp.local.";
-/// Pause before the next attempt to announce a name. While an agent moves, two nodes briefly claim
-/// its name.
+/// Pause before the next attempt to announce a name. A conflict may be temporary: while an agent
+/// moves, both its old and its new node briefly announce it.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Responder for the name of one agent, which runs its own thread. Withdraws the name on drop.
@@ -44,12 +44,13 @@ impl Responder {
         let host = format!("{agent}.local.");
         let responder = Self { daemon, events, host };
 
-        // Agents are served at the IPv4 addresses of the network.
+        // Agents are served to the LAN only over IPv4, so no other address is announced.
         responder.daemon.disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
 
         let name = agent.as_str();
         let properties = &[("path", "/")][..];
         let kind = if port == Port::LAN { WEB_SERVICE } else { TCP_SERVICE };
+        // `()` means no fixed addresses: with `enable_addr_auto`, the daemon uses this machine's.
         let service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
         responder.daemon.register(service.enable_addr_auto())?;
 

@@ -47,6 +47,8 @@ impl DriverOutbox {
     pub(super) async fn drain(&mut self) {
         loop {
             if self.backlog.is_empty() {
+                // The caller's `select!` cancels this future before anything can be queued, and
+                // then calls `drain` again.
                 std::future::pending::<()>().await;
             }
 

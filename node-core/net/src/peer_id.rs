@@ -6,7 +6,7 @@ use libp2p::{
     identity::{Keypair, PublicKey, ed25519},
 };
 
-/// Multihash code of a digest that is the key itself, as it is for all Ed25519 keys.
+/// Multihash code that means "not hashed". An Ed25519 key is so short that its peer id contains it.
 const IDENTITY: u64 = 0;
 
 /// Returns the node with the key of `peer`; `None` for a key other than Ed25519.
@@ -21,7 +21,7 @@ pub(super) fn node_of(peer: &PeerId) -> Option<NodeId> {
     Some(NodeId(key.to_bytes()))
 }
 
-/// Returns the peer id of `node`; `None` if the node id is no valid key.
+/// Returns the peer id of `node`; `None` if the node id is not a valid key.
 pub(super) fn peer_of(node: NodeId) -> Option<PeerId> {
     let key = ed25519::PublicKey::try_from_bytes(&node.0).ok()?;
     Some(PublicKey::from(key).to_peer_id())

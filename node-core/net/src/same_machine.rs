@@ -1,4 +1,4 @@
-//! Discovery of instances on one machine, where multicast does not work.
+//! Discovery between Covey processes (*instances*) on one machine, where multicast does not work.
 //!
 //! Every running Covey writes the addresses of its lobby (the network that is open to non-members)
 //! to `<node id>.json` in a shared folder, and periodically reads the files of the others. The file
@@ -104,7 +104,8 @@ pub(super) async fn run(
     remove(&file).await;
 }
 
-/// Writes the file of this instance if missing or outdated, and reads the other files.
+/// Rewrites this instance's file if it is missing or outdated, and reads the other files.
+/// `written_addresses` remembers between calls what the file contains.
 fn update_and_scan(
     folder: &Path,
     file: &Path,

@@ -27,11 +27,13 @@ use super::{
     peer_id, same_machine,
 };
 
-/// Capacity of the queue of duplicate-identity sightings: a single sighting suffices.
+/// Capacity of the queue for signs that another process uses this node's id. It can be small,
+/// because one sign is enough to start a check.
 const DUPLICATE_CAPACITY: usize = 8;
 
-/// Fabric that listens, but waits for the receiver of its frames before it serves members. That
-/// receiver usually needs the [`Net`], and so cannot be an argument of [`start`].
+/// Fabric whose port is open, but which does not serve members until it gets a [`FrameSink`] for
+/// incoming traffic. The sink cannot be an argument of [`start`], because building it usually needs
+/// the [`Net`] that `start` returns.
 #[must_use = "no member is served before `start`"]
 pub struct PendingFabric(Box<dyn FnOnce(Arc<dyn FrameSink>) + Send>);
 
@@ -119,7 +121,7 @@ pub fn start(
         published_addresses = Some(sender);
     }
 
-    // The task of the fabric is spawned later, once the caller supplies the receiver of its frames.
+    // The fabric's task is spawned later, when the caller supplies the `FrameSink`.
     let (fabric, fabric_commands) = mpsc::channel(COMMAND_QUEUE);
     let start_fabric = {
         let table = table.clone();

@@ -33,10 +33,10 @@ use super::{
     limits::{CONNECT_TIMEOUT, DIAL_TIMEOUT, MAX_DIAL_ADDRESSES},
 };
 
-/// Error of TCP, kept as the source of a wrapper.
+/// Wrapper that keeps a TCP error visible, so that callers can tell "refused" from "timed out".
 ///
-/// The layers above wrap errors in `Either`, whose `source` skips the wrapped error. Without this
-/// wrapper, the `io::Error` would be missing from the chain of sources.
+/// libp2p wraps errors in `Either`, whose `source` skips one level. With this extra level in
+/// between, the `io::Error` stays in the chain of sources.
 #[derive(Debug, thiserror::Error)]
 #[error("TCP failed")]
 struct TcpError(#[source] io::Error);
@@ -77,8 +77,8 @@ fn tcp(
         .boxed())
 }
 
-/// TCP transport that also dials link-local addresses. The transport of libp2p cannot, because it
-/// drops their zone.
+/// TCP transport that also dials link-local IPv6 addresses. libp2p's transport cannot, because it
+/// drops their *zone*, the interface through which they are reached.
 struct ZonedTransport(tcp::tokio::Transport);
 
 impl ZonedTransport {

@@ -1,8 +1,9 @@
-//! Probe of this machine's uplink: the state of its link, and a reply of its default gateway.
+//! Tests this machine's *uplink*: whether its network link is up, and whether its router replies.
 //!
-//! The probe lets a node tell the loss of a member from the loss of its own network. Every kind of
-//! reply counts, and no probe needs privileges. Routes are read only on Linux; other systems judge
-//! by the state of the link alone.
+//! When a member falls silent, this tells a node whether its own network is to blame. The router is
+//! tried with a ping, a TCP connection and a DNS query. None of these needs privileges, and any
+//! reply counts, even a refusal. Routes are read only on Linux; other systems judge by the state of
+//! the link alone.
 
 use std::{
     fs,
@@ -39,8 +40,9 @@ const CLOSED_PORT: u16 = 9;
 /// them from `bridge100`.
 const GUEST_BRIDGES: [&str; 10] =
     ["docker", "br-", "podman", "cni", "virbr", "lxcbr", "lxdbr", "vboxnet", "vmnet", "bridge10"];
-/// Prefixes of the hardware addresses with which hosts route for their guests: QEMU's user network,
-/// the NAT of `VirtualBox`, Docker's bridge, and Hyper-V.
+/// MAC prefixes that reveal a virtual router: the "router" is just the computer that hosts this
+/// virtual machine or container. They belong to QEMU's user network, the NAT of `VirtualBox`,
+/// Docker's bridge, and Hyper-V.
 const HOST_MACS: [&[u8]; 4] =
     [&[0x52, 0x55], &[0x52, 0x54, 0x00, 0x12, 0x35], &[0x02, 0x42], &[0x00, 0x15, 0x5d]];
 
@@ -58,6 +60,7 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
         let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
         classify(interfaces, &listen, &routes)
     });
+    // Here `Silent` only means that there is a router, which has not been probed yet.
     let ip = match uplink.await.unwrap_or(Uplink::Down) {
         Uplink::Silent(router) => router.ip,
         other @ (Uplink::Down

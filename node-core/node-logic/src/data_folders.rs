@@ -1,8 +1,17 @@
 //! Data folders of agents: their holders, their snapshots on a second node, and takeovers.
 //!
-//! The *holder* of an agent's data is the node that used the folder last. The *standby* is another
-//! node that stores snapshots of the folder, so that it can take the agent over. The *lineage* is
-//! the ancestry of all these snapshots.
+//! # Terms
+//!
+//! - The *holder* of an agent's data is the node that used the folder last. A node that takes the
+//!   agent over becomes its *successor*.
+//! - A folder is *open* while it may have changes that are in no snapshot. It is *closed* once the
+//!   program has stopped and a final snapshot was taken.
+//! - The *standby* is another node that stores snapshots, so that it can take the agent over.
+//! - The *lineage* is the ancestry of the snapshots on all members.
+//! - *Original folders* are a person's own folders, which a stack of containers uses directly.
+//! - In identifiers, *present* means online, and *absent* means offline.
+//!
+//! # Overview
 //!
 //! The runner keeps a [`Catalog`](covey_types::agent::Catalog) per agent on the disk, and reports
 //! each change. This service publishes a summary of the catalog, so that every member derives the
@@ -11,21 +20,21 @@
 //!
 //! # Invariants
 //!
-//! - **D1 No start from stale data.** While the last holder is absent, an agent starts only from
-//!   the version that the holder released, after a loss that was seen from a current snapshot, or
-//!   by the choice of a person.
-//! - **D2 Snapshot first.** No other node starts an agent while a present holder has changes that
+//! - **D1 No start from stale data.** While the last holder is offline, an agent starts in only
+//!   three cases: the holder's final version was released for others to use, a member saw the
+//!   holder fail and a recent enough snapshot exists, or a person chose to go ahead.
+//! - **D2 Snapshot first.** No other node starts an agent while an online holder has changes that
 //!   are in no snapshot, and a folder is snapshotted before it is compared, replaced or deleted.
-//! - **D3 Changes prevail.** A side without changes never displaces a side with changes.
+//! - **D3 Changes prevail.** When two copies meet, an unchanged copy never displaces a changed one.
 //! - **D4 Nothing vanishes.** A snapshot without a descendant is deleted only after a person
 //!   discarded it, and a folder only once another member stores its version or a descendant.
-//! - **D5 Silence is not consent.** A restarted holder that has not heard from its standby yields to
-//!   a successor during its first hour.
+//! - **D5 Silence is not consent.** A restarted holder that has not heard from its standby yields
+//!   to a successor during its first hour.
 //! - **D6 Originals first.** A stack with original folders starts on another node only from a
 //!   snapshot.
-//! - **D7 Edits wait for a person.** Changes to the original folders of a stack that is known to
-//!   have continued elsewhere neither displace it nor are overwritten, unless its crashed instance
-//!   made them.
+//! - **D7 Edits wait for a person.** Someone may edit a stack's original folders after the stack is
+//!   known to have continued on another node. Such edits do not displace the running stack, and are
+//!   not overwritten. This does not apply to changes that the stack's crashed instance made.
 //!
 //! `tests/simulation/year.rs`, `tests/simulation/lineage.rs` and `tests/simulation/originals.rs`
 //! check them.

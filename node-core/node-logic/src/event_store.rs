@@ -7,20 +7,20 @@
 //!
 //! # Invariants
 //!
-//! - **E1 Contiguous.** Per origin, a node holds exactly the events within its range of sequence
-//!   numbers, except those that the origin lost with its disk; the next event of the origin lists
-//!   the lost numbers.
-//! - **E2 Never again.** A sequence number is assigned once, across restarts. Only a disk that
-//!   went back in time repeats numbers, until it meets a member.
+//! - **E1 Contiguous.** For each origin, a node holds one range of sequence numbers without gaps.
+//!   The exception is events that the origin lost with its disk; its next event lists their
+//!   numbers.
+//! - **E2 Never again.** A sequence number is assigned once, across restarts. Only a node whose
+//!   disk was reset to an older state repeats numbers, until it meets a member.
 //! - **E3 Together.** The events of a batch are stored together or not at all, until retention
 //!   drops the oldest events of the batch.
-//! - **E4 Copied.** An event acknowledged as replicated is on two disks; retention drops no event
-//!   of this node without a copy on a second member, unless this node is the only member.
+//! - **E4 Copied.** An event that is acknowledged as replicated is on two disks. Retention keeps
+//!   this node's own events until a second member has a copy, unless there is no other member.
 //! - **E5 Acyclic.** The parent of an event is known before the event gets its number.
-//! - **E6 Alike.** Events that follow from the cluster state have one origin, which is no node, and
-//!   the same numbers on all nodes; an event is stored once, regardless of the sender.
-//! - **E7 Counted.** Repeated automatic events are recorded as few events, whose counts add up to
-//!   the number of occurrences while the node ran. An action of a user or a program is always an
+//! - **E6 Alike.** Every node derives the same events from the Raft log. They have a shared origin,
+//!   which is not a node, and the same numbers everywhere, so each is stored only once.
+//! - **E7 Counted.** Repeated automatic events are combined into a few, whose counts add up to the
+//!   number of occurrences while the node ran. An action of a user or a program always gets its own
 //!   event.
 //!
 //! # Not here

@@ -4,9 +4,9 @@
 //! There are two kinds of data:
 //!
 //! - **Node records** are written by one node: its summary, its agents, and its names, each in a
-//!   [`shard`] ([`RecordKind`](crate::records::RecordKind)). A node, per incarnation, is the only
-//!   writer of its shards. A shard numbers its changes, so a receiver detects gaps; records count
-//!   only while their node is live.
+//!   [`shard`] ([`RecordKind`](crate::records::RecordKind)). A node starts with empty shards in
+//!   each of its runs, called an *incarnation*. A shard numbers its changes, so that a receiver can
+//!   detect gaps. Records are used only while their node is online.
 //! - **Shared values** ([`shared`]) outlive any node: certificates, revocations, specifications,
 //!   intents. The write with the greatest hybrid-clock stamp wins; merging is commutative,
 //!   associative and idempotent, so writes may arrive in any order. Each write carries the

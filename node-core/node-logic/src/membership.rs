@@ -14,18 +14,19 @@
 //! # Invariants
 //!
 //! - **M1 Certified.** Only certified, unrevoked nodes are allowed into the fabric.
-//! - **M2 Two witnesses.** Refused connections mark a node as down only if two members observed a
-//!   refusal, where two are alive; otherwise only
-//!   [`SILENCE_TIMEOUT`](covey_types::limits::SILENCE_TIMEOUT) of direct and indirect silence does.
-//! - **M3 Late timers accuse nobody.** Time in which local timers did not run counts as no silence,
-//!   and late timers stretch every threshold.
-//! - **M4 Refutable.** A statement about a node is void after a later liveness stamp: a higher
-//!   incarnation, or a higher count of refuted accusations within an incarnation.
-//! - **M5 Waking first asks.** After a resume from sleep a node accuses no member, starts no agent
-//!   and claims no name until digests were compared and a grace period has passed.
+//! - **M2 Two witnesses.** Refused connections mark a node as down only if two members were
+//!   refused, or one if no other is alive. Otherwise it takes
+//!   [`SILENCE_TIMEOUT`](covey_types::limits::SILENCE_TIMEOUT) of direct and indirect silence.
+//! - **M3 Late timers accuse nobody.** Time in which this node's timers did not run does not count
+//!   as a peer's silence, and late timers stretch every threshold.
+//! - **M4 Refutable.** An accusation no longer counts once the accused node has a later liveness
+//!   stamp. A node's stamp grows when it restarts, and each time it refutes an accusation.
+//! - **M5 Waking first asks.** After waking from sleep, a node accuses no member, starts no agent
+//!   and claims no name until it has synchronized with a member and a grace period has passed.
 //! - **M6 Seen from inside.** The loss of a member counts as seen only if this node has been awake
-//!   since before the member's last message, and has evidence that it was not cut off itself:
-//!   refused connections, its witness and half of the members, or a majority for five minutes.
+//!   since before the member's last message, and has evidence that it was not cut off itself. Any
+//!   of these will do: the member's machine refuses connections; this node's router or link still
+//!   works, and half of the members are reachable; or a majority stays reachable for five minutes.
 //!
 //! # Not here
 //!

@@ -1,15 +1,15 @@
 //! Metrics and their thresholds.
 //!
-//! The shell measures; this module stores and evaluates the measurements. A [`Recorder`] retains
+//! The node crate measures; this module stores and evaluates the measurements. A [`Recorder`] keeps
 //! fifteen minutes of all series at one-second resolution, and yields a record every ten seconds,
-//! which is stored on disk. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects a
-//! breach, in which a value has exceeded its [`AlertThresholds`] for long enough, and the end of
-//! that breach.
+//! which is stored on disk. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects
+//! when a value has exceeded its [`AlertThresholds`] for long enough, called a *breach*, and when
+//! it is back to normal.
 //!
 //! # Invariants
 //!
-//! - **A2 Steady.** A value that swings between the two edges of a band neither raises nor clears
-//!   an alert.
+//! - **A2 Steady.** A value that swings between the thresholds for raising and for clearing an
+//!   alert does neither.
 //! - **A3 Absent is absent.** A missing measurement never counts as 0.
 //! - **P1 Exact.** A percentile is within one percent of the recorded value of that rank.
 //!

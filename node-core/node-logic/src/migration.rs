@@ -3,9 +3,10 @@
 //! A **hand-off** has a source and a target. The source offers an agent; the target starts a second
 //! instance, which accepts no messages, and reports when the instance is ready. Only then does the
 //! source suspend the agent: calls in progress finish, new ones are held back. The state is
-//! transferred in pieces, the second instance restores it, runs, and claims the name with its
-//! higher epoch; the source stops the first instance and forwards the held calls. Callers therefore
-//! wait for the transfer of the state, not for the start of a program.
+//! transferred in pieces, and the second instance restores it and runs. It takes over the agent's
+//! name, because it has the higher *epoch* (instance number). The source then stops the first
+//! instance and forwards the held calls. Callers therefore wait for the transfer of the state, not
+//! for the start of a program.
 //!
 //! A service without state whose instances may overlap
 //! ([`may_overlap`](covey_types::agent::AgentSpec::may_overlap)) moves by the same hand-off. The
@@ -28,8 +29,8 @@
 //!   one runs.
 //! - **V2 Nothing is lost by failing.** After any failure before the target runs the agent, the
 //!   agent resumes at the source with its state.
-//! - **V3 Never older.** A new instance starts with a state at least as new as the newest that two
-//!   nodes stored, if one of them is live.
+//! - **V3 Never older.** Once two nodes have stored a state, no new instance starts with an older
+//!   one, as long as either node is online.
 //! - **V4 Asked first.** Only agents with state hand-off migrate on their own. Other agents move
 //!   only on request, off a leaving node, by a plan that a person started, or under V8.
 //! - **V5 Offered once.** The state of an instance that lost its name is merged into the winner at
@@ -39,8 +40,8 @@
 //!   after the others have received that.
 //! - **V7 No gap.** While a service moves, an instance runs, and every node has a route to it.
 //! - **V8 Home again.** An agent returns to its preferred node once that node has been up for two
-//!   minutes. An agent without data also moves to such a node if placement prefers that node, and
-//!   the agent was placed before its host first heard from that node.
+//!   minutes. An agent without data also moves to a node that merely started late, if placement
+//!   would have chosen that node had it been up in time.
 //!
 //! `tests/simulation/migration.rs` checks the first five, `tests/simulation/rolling.rs` the sixth,
 //! and `tests/simulation/services.rs` the seventh; `tests/simulation/failback.rs` checks V8.

@@ -1,24 +1,26 @@
 //! Name registry: decides who owns each name from the claims of nodes, and searches names.
 //!
-//! A name is a claim of one node. The owner is a pure function of the claims of live nodes
-//! (`entry::Claims::owner`): the higher fencing epoch wins, then the earlier claim (the incumbent
-//! stays), then the smaller node id. Two sides of a partition that claimed one name therefore
-//! converge without a vote once it heals; the losing node gets the winner and the reason, and
-//! withdraws. The [`NameBackend`](covey_types::name_claim::NameBackend) of a namespace decides how
-//! far claims are replicated.
+//! A node that wants a name publishes a *claim* on it. Every node computes the owner from the
+//! claims of the nodes that are online (`entry::Claims::owner`): the higher fencing epoch wins,
+//! then the earlier claim, then the smaller node id.
+//!
+//! If both sides of a partition claim the same name, they therefore agree without a vote once it
+//! heals. The losing node learns who won and why, and withdraws its claim. The
+//! [`NameBackend`](covey_types::name_claim::NameBackend) of a namespace decides how far claims are
+//! replicated.
 //!
 //! # Invariants
 //!
 //! - **N1 One winner.** Nodes with the same claims and the same live nodes name the same owner.
 //! - **N2 Withdrawn.** A node withdraws its claim when it sees a claim that ranks higher. The claim
 //!   of an agent that was handed off stays until the old instance ends.
-//! - **N3 Own instance only.** A claim counts only while its node is live in the incarnation that
-//!   made it, or, if consensus granted it, while its lease runs. A claim for an agent counts only
+//! - **N3 Own instance only.** A claim counts only until its node goes offline or restarts. If
+//!   consensus granted it, it counts until its lease ends instead. A claim for an agent counts only
 //!   while that agent runs.
 //! - **N4 Exact index.** A search finds exactly the names that a full scan would find, at any
 //!   moment.
-//! - **N5 In order.** A watcher gets every change of a name in order, or a gap with the number
-//!   missed.
+//! - **N5 In order.** A watcher gets every change of a name in order, or is told how many changes
+//!   it has missed.
 //!
 //! `name_registry/tests` and `tests/simulation/registry.rs` check all five.
 //!

@@ -39,12 +39,19 @@ use rand_chacha::{
 
 use crate::records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue};
 
-/// Number of low bits of an epoch that hold the counter of a stamp, enough to order a million
-/// instances within one millisecond. The other 44 bits of milliseconds last until the year 2527.
+/// Number of low bits of an epoch that hold a counter.
+///
+/// An *epoch* is a hybrid-clock timestamp (a `Stamp`) packed into 64 bits, which orders the
+/// instances of an agent. The counter orders up to a million instances within one millisecond. The
+/// other 44 bits hold the milliseconds, and last until the year 2527.
 const EPOCH_COUNTER_BITS: u32 = 20;
 const EPOCH_COUNTER_MASK: u64 = (1 << EPOCH_COUNTER_BITS) - 1;
 
 /// Internal event of a step, offered to every service in turn.
+///
+/// Many events concern the gossip state, which has two parts: a *node record* is what one node
+/// publishes about itself, and *shared values* belong to the whole cluster. The *local replica* is
+/// this node's copy of both.
 #[derive(Clone, Debug)]
 pub enum InternalEvent {
     /// This node publishes an entry of its node record, or withdraws the entry with `None`.
@@ -61,8 +68,8 @@ pub enum InternalEvent {
     Outdated(NodeId),
     /// Members or their roles changed.
     MembersChanged,
-    /// An absent member is about to become present with this incarnation: records of earlier
-    /// incarnations are void.
+    /// An absent member is about to come back with this incarnation, the number of its latest
+    /// start. What it published before that start no longer counts.
     IncarnationSeen(NodeId, Incarnation),
     /// A member became present (alive or suspect) or absent (down, left or asleep).
     LivenessChanged(NodeId, Liveness),
@@ -144,7 +151,7 @@ pub enum HandOffStep {
     Done,
 }
 
-/// Report of the host about an agent.
+/// Report about an agent from the runner, which starts and watches the agents' processes.
 #[derive(Clone, Debug)]
 pub enum HostReport {
     /// The agent accepts messages.
@@ -263,8 +270,9 @@ impl Outbox {
 
     /// Returns `true` once after this node issued an epoch that is far ahead of the wall clock.
     ///
-    /// The caller must then write a shared value. The stamps of events stay close to the wall
-    /// clock, so only the stamp of a shared value preserves such a time across a restart.
+    /// The caller must then write a shared value. After a restart, the clock continues from the
+    /// newest stamp on disk, and it must not fall behind this epoch. Storing an event would not
+    /// help, because the stamps of events stay close to the wall clock.
     pub fn take_leading_epoch(&mut self) -> bool {
         std::mem::take(&mut self.has_leading_epoch)
     }
@@ -313,8 +321,8 @@ impl Outbox {
 
     /// Returns a random number below `bound`; zero if `bound` is zero.
     pub fn random_below(&mut self, bound: u64) -> u64 {
-        // The modulo bias is below 2^-40 for every bound in use; the largest are some seconds,
-        // counted in microseconds.
+        // The largest bounds in use are a few million (seconds, counted in microseconds), so the
+        // modulo bias is below 2^-40.
         self.rng.next_u64().checked_rem(bound).unwrap_or(0)
     }
 

@@ -9,8 +9,9 @@
 //! for nonces that make the two codes equal (short authentication strings, after Vaudenay, *Secure
 //! Communications over Insecure Channels Based on Short Authenticated Strings*, CRYPTO 2005).
 //!
-//! An invite is a generated secret that is proven for the keys of both sides, and never sent. A
-//! join key is a reusable invite.
+//! An *invite* is a generated secret that replaces the comparison of codes. The secret is never
+//! sent: the joiner proves that it knows it, and the proof is valid only for the keys of these two
+//! nodes. A *join key* is a reusable invite.
 //!
 //! # Invariants
 //!
@@ -20,8 +21,8 @@
 //! - **P2 Same code.** Both sides derive the code from the same transcript, or show different
 //!   codes.
 //! - **P3 Bounded.** A joining node has at most one request; requests, nearby nodes and invites are
-//!   bounded and expire. An address has a share of the requests, and the proof of an invite needs
-//!   no request.
+//!   bounded and expire. One IP address can fill only a part of the request slots, and a joiner
+//!   with an invite needs no slot.
 //!
 //! # Not here
 //!

@@ -4,10 +4,12 @@
 //! encrypted for the identity of the reader. The owner of the secret, or an admin, chooses the
 //! readers; by default they are all operators and admins.
 //!
-//! Another member may become a reader later. A present reader then wraps the key for that member:
-//! the owner, or else the operator or admin with the lowest id. The choice of readers and the
-//! wrapped keys are separate shared values, since the latest write of a shared value wins: a new
-//! reader must not undo a change of the secret.
+//! If another member becomes a reader later, an online reader *wraps* (encrypts) the key for it.
+//! That is the owner's job, or else falls to the operator or admin with the lowest id.
+//!
+//! The secret, its list of readers and the wrapped keys are separate shared values. The latest
+//! write of a shared value wins, so if they were one value, adding a reader could undo a concurrent
+//! change of the secret.
 //!
 //! # Not here
 //!

@@ -2,7 +2,7 @@
 //!
 //! The desired state of an agent (specification and intent) is a shared value; its actual state is
 //! part of its node's record. Every node computes the target node of every agent from the same data
-//! ([`placement`]), and the target starts the agent unless a present node hosts it already. An
+//! ([`placement`]), and the target starts the agent unless an online node hosts it already. An
 //! agent therefore outlives the node that was asked to start it, without a central scheduler. Where
 //! the choice depends on other placements, one member decides for the agent's namespace and writes
 //! its choice as a shared value. That member is the steward ([`DecisionInputs::steward`]); after
@@ -10,18 +10,29 @@
 //!
 //! Every decision is a function of a [`DecisionInputs`]: node records, desired state and time.
 //!
+//! # Terms
+//!
+//! - The *specification* says what to run. The *intent* says whether it should run, and may *pin*
+//!   the agent to a preferred node. Raising the intent's *generation* restarts the agent.
+//! - An *instance* is one run of an agent. Its *epoch* is a number that grows with each run.
+//! - A member is *present* while this node considers it online, and *absent* otherwise.
+//! - The *holder* of an agent is the online node that hosts it. The holder of its data is the node
+//!   that used the data folder last, and may be offline.
+//! - A *stack* is an agent that consists of containers, as described by a compose file.
+//! - A *parked* agent has crashed too often, and is no longer restarted right away.
+//!
 //! # Invariants
 //!
-//! - **S1 Sticky.** An agent stays on its node while the node is present, regardless of scores,
-//!   unless a user moves it, or it returns after an outage (V8 of `migration`).
+//! - **S1 Sticky.** An agent stays on its node while the node is online, regardless of scores,
+//!   unless a user moves it, or it returns to its preferred node (invariant V8 in `migration`).
 //! - **S2 Fenced.** Every instance of an agent has a higher epoch than all instances known before.
-//! - **S3 Settled first.** A node places no agents until it has compared digests with a member, or
+//! - **S3 Settled first.** A node places no agents until it has synchronized with a member, or
 //!   has waited [`SETTLE_TIMEOUT`](covey_types::limits::SETTLE_TIMEOUT) for a member. The same wait
 //!   applies again after its timers were paused.
-//! - **S4 Intensity.** An agent that exceeds its restart limit is parked as failed until a user
-//!   restarts it, or until its next attempt if it is permanent and in no group; exits on all nodes
-//!   count. A start on a node that cannot run the program does not count as an exit, and the next
-//!   node is tried.
+//! - **S4 Intensity.** An agent that exceeds its restart limit is parked until a user restarts it.
+//!   A permanent agent outside a supervision group is also retried at long intervals. Exits on all
+//!   nodes count toward the limit. If a node cannot run the program at all, that is not an exit,
+//!   and the next node is tried.
 //! - **S5 Groups rest.** A member of a supervision group restarts only for a sibling's exit that is
 //!   later than the start of the member's instance. Such a restart does not count as an exit.
 //! - **S6 Majority.** An agent of class `majority_only` starts only where more than half of the
@@ -36,15 +47,16 @@
 //!   other, unless a user starts, restarts or moves the agent.
 //! - **S10 Evidence first.** An agent of class `witnessed` is taken over after a loss that was
 //!   announced or seen. After any other loss, its node has a minute to return.
-//! - **S11 Away.** A portable computer that is away runs no agent of another owner, except those
-//!   that travel with it, and takes over none from members that it left at home.
+//! - **S11 Away.** A laptop in a foreign network runs no agents of other users, except agents with
+//!   data that are pinned to it. It does not take over the agents of the members at home.
 //! - **S12 Trial first.** A running replica is updated only after those with lower numbers have
 //!   passed their trials. One failed trial puts the previous version into effect everywhere, with
 //!   the data from before the trial, and in the name of the user who wrote that version.
 //! - **S13 Requirements.** No forecast or planned move selects a node that lacks the program, a
 //!   folder or an image of the agent. Such a node tries a start only if no other node is left.
-//! - **S14 Spare.** A spare claims no name, so it never displaces the instance of a node that
-//!   returns. It starts only with evidence that its own node is not cut off.
+//! - **S14 Spare.** A spare (a temporary stand-in for a service on a silent node) does not register
+//!   the service's name, so it never displaces the real instance. A node starts a spare only if it
+//!   has evidence that it is not the one that is cut off.
 //! - **S15 Tried again.** A start that has failed on every node is repeated within seconds, unless
 //!   its cause is known to last or a registry has refused the image.
 //! - **S16 Way back.** An agent that keeps crashing returns to its preferred node, or else to the

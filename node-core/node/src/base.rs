@@ -77,8 +77,8 @@ impl Base {
         self.supervise(name, move |base| create(base, state.clone()));
     }
 
-    /// Returns a stewardship, which tells whether this node is the member that has to do a piece of
-    /// work. The state of that work is `part` of the cluster state.
+    /// Returns a `Stewardship`, for work that one member does on behalf of the whole cluster. It
+    /// tells whether this node is that member, and watches the given `part` of the cluster state.
     pub(crate) fn stewardship(&self, part: StatePart) -> Stewardship {
         Stewardship::new(self.id, part, self.consensus.clone(), self.inputs.clone())
     }

@@ -1,9 +1,9 @@
-//! Content that members share: served to other members, and fetched from several at once.
+//! Transfers stored files (*content*) between members.
 //!
-//! A *tree* is a folder, such as the files of a program or a snapshot, that `covey_blobs` stores as
-//! *objects* addressed by their hashes. A member that has a tree is its *holder*. It announces
-//! itself in the routing table of the members, so that any node finds the tree by its id. A tree
-//! that a node *keeps* is safe from eviction; all other content is only cached.
+//! A *tree* is a folder, such as a program's files or a snapshot, that `covey_blobs` stores as
+//! *objects* addressed by their hashes. A member that has a tree is its *holder*. It announces this
+//! in the members' distributed hash table, so that any node can find the tree by its id. A node
+//! *keeps* a tree by pinning it in its store. All other content is only cached, and may be evicted.
 
 mod copies;
 mod download;
@@ -29,7 +29,7 @@ use crate::base::{
 /// Number of objects that a holder reads from its store in one step; two megabytes at most.
 const READ_AHEAD: usize = 8;
 
-/// Content of this node and of the other members; cheap to clone.
+/// Access to this node's content store, and to those of the other members; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Content {
     store: ContentStore,
@@ -47,7 +47,8 @@ pub(crate) enum ContentRequest {
     /// the object's length in four bytes, big-endian, and its bytes; the length is 0 for a missing
     /// object.
     Objects,
-    /// Asks the receiver to fetch a tree from the sender, which has to run a job of the receiver.
+    /// Asks the receiver to fetch a tree from the sender. This is permitted only while the sender
+    /// runs a job that the receiver has submitted.
     /// The response is an error message, or `None` on success.
     Fetch { id: ContentId },
     /// Returns the trees among `ids` that the node has completely, and that the sender may read.
@@ -59,8 +60,8 @@ impl TunnelRequest for ContentRequest {
     const ROLE: Role = Role::Worker;
 }
 
-/// Reason why a tree is not completely on a node. The parts that arrived are kept for the next
-/// attempt as long as the quota allows.
+/// Why a tree could not be fetched completely. The parts that did arrive stay in the cache for the
+/// next attempt, as long as the quota allows.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ContentFetchError {
     /// No reachable member has the missing parts. The remedy is to start a computer that has them.
@@ -97,8 +98,8 @@ impl Content {
         Self { store, net, damaged: Arc::default(), last_sent: Arc::default() }
     }
 
-    /// Announces this node as a holder of all trees that it keeps. Other members forget the
-    /// announcements from before a restart.
+    /// Announces this node as a holder of all trees that it keeps. This runs at every start,
+    /// because the other members forget what a node announced before it restarted.
     async fn announce_kept_trees(self) {
         match self.run(ContentStore::owners).await {
             Ok(owners) => {
@@ -131,7 +132,7 @@ impl Content {
         }
     }
 
-    /// Returns the kept trees that lack an object which no reachable member has.
+    /// Returns the kept trees that are damaged, and that no reachable member could repair.
     pub(crate) fn damaged(&self) -> Vec<DamagedTree> {
         self.damaged.lock().clone()
     }
@@ -255,9 +256,9 @@ impl Content {
 
     /// Sends the requested objects until `from` closes the tunnel.
     ///
-    /// The root of a data folder is reported as missing to members that may not read the folder.
-    /// Protecting the root suffices: its id is public, but the ids of all other objects can be
-    /// learned only from the root.
+    /// Not every member may read an agent's data. If `from` may not, we pretend that the snapshot's
+    /// root object is missing. Hiding the root is enough: its id is public, but the ids of all
+    /// other objects can be learned only by reading it.
     async fn send_objects(
         &self,
         requests: &RequestQueue,
@@ -283,6 +284,7 @@ impl Content {
         member: NodeId,
         ids: Vec<ObjectId>,
     ) -> io::Result<Vec<u8>> {
+        // The bytes of each object, or `None` where the store lacks it.
         let objects: Vec<Option<Vec<u8>>> = self
             .run(move |store| ids.iter().map(|id| store.object(id)).collect())
             .await
@@ -319,7 +321,8 @@ async fn runs_job_of(consensus: &ConsensusHandle, member: NodeId, submitter: Nod
         return true;
     }
 
-    // A short job may end before this node has learned of its assignment, so read the latest state.
+    // Our copy of the state may lag: a short job can finish before we learn who was assigned to it.
+    // So check the latest state before we refuse.
     matches!(group.read_linearizable(PROPOSE_TIMEOUT, runs_job).await, Ok((true, _)))
 }
 

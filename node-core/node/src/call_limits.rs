@@ -1,24 +1,24 @@
 //! Limits on the calls that a node makes, enforced by its [`Guard`].
 //!
-//! There are rate limits for operations, and two guards for each agent that the node calls. The
+//! There are rate limits for operations, and two further limits for each agent that is called. The
 //! *circuit breaker* rejects calls for a while after too many have failed. The *bulkhead* limits
 //! the number of concurrent calls, and queues further ones.
 //!
 //! [`Guard::admit`] applies the rate limits of an operation. [`Guard::enter`] does so for an agent
 //! call, checks the circuit breaker of the agent, and waits for a slot in the bulkhead. The caller
-//! settles the resulting [`Permit`] with the result of the call, and publishes state changes of the
+//! reports the call's result through the returned [`Permit`], and publishes state changes of the
 //! circuit breaker to other nodes.
 //!
-//! A cluster-wide rate limit requests token grants from the Raft group ([`TokenSource`]). Each rule
-//! and actor has at most one request in progress, however many calls wait.
+//! A cluster-wide rate limit gets its tokens in batches, called *grants*, from the Raft group
+//! ([`TokenSource`]). Calls that wait for the same token bucket share a single request.
 //!
-//! The rules are values of `covey_cluster_logic::call_limits`, whose invariants apply here as well.
-//! In addition:
+//! The limits themselves are implemented in `covey_cluster_logic::call_limits`. This module adds
+//! two invariants to those listed there:
 //!
-//! - **Q6 Told.** A rejection names the guard that rejected, and the earliest useful time for a
-//!   retry.
-//! - **Q7 At once.** A call waits only for a full bulkhead or a token grant, and never beyond its
-//!   deadline.
+//! - **Q6 Explained rejections.** A rejection names the limit that caused it, and the earliest
+//!   useful time for a retry.
+//! - **Q7 Bounded waits.** A call waits only for a full bulkhead or a token grant, and never beyond
+//!   its deadline.
 //!
 //! Checked by `call_limits/tests.rs` and `tests/cluster/guard.rs`.
 

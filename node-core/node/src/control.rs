@@ -8,10 +8,11 @@
 //! # Invariants
 //!
 //! - **C1 One list.** Both endpoints serve exactly the listed commands, with the same replies.
-//! - **C2 Authenticated.** A request without the token of the data folder or of a running program,
-//!   or the key of a paired device, or from a foreign origin or host name, reaches no command.
-//! - **C3 Converging.** A snapshot with all later patches applied in order equals the view. A slow
-//!   reader costs the memory of one view, and receives fewer, larger patches.
+//! - **C2 Authenticated.** Every request needs the node's access token, a running program's token,
+//!   or a paired device's key. Requests from a foreign origin or host name are refused.
+//! - **C3 Converging.** A subscriber gets a snapshot of a view, and then patches. Applying them in
+//!   order yields the current view. A slow subscriber gets fewer, larger patches, so it never costs
+//!   more memory than one view.
 //!
 //! # Not here
 //!

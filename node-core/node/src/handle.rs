@@ -93,7 +93,8 @@ impl NodeHandle {
         Market::new(self.primitives(), self.parts.sealed_bids.clone())
     }
 
-    /// Executes a command on behalf of `actor`'s user; all changes are durable on return.
+    /// Executes a command on behalf of the user of the node `actor`. All changes are durable on
+    /// return.
     ///
     /// If the future is dropped, the command may still be executed.
     ///
@@ -105,8 +106,8 @@ impl NodeHandle {
         actor: NodeId,
         command: Command,
     ) -> Result<CommandOutcome, AskError> {
-        // The vote is handed over only if the node can write. A node that cannot store its
-        // departure stays a member, and must keep its vote.
+        // Before leaving the cluster, hand this node's Raft vote to another member. But if the disk
+        // rejects writes, leaving will fail and the node stays a member, so it must keep its vote.
         if command == Command::LeaveCluster && self.view_now().await?.status.writable {
             self.transfer_vote().await;
         }
@@ -114,20 +115,21 @@ impl NodeHandle {
         self.messages.request_queue().command(actor, command).await
     }
 
-    /// Executes a command of this node's user whose only outcome is success.
+    /// Executes a command on behalf of this node's user. Use it only for commands that return no
+    /// data: any outcome other than `Done` is a bug, and panics.
     pub(crate) async fn execute(&self, command: Command) -> Result<(), AskError> {
         let outcome = self.command(self.id, command).await?;
         assert!(matches!(outcome, CommandOutcome::Done), "C1: unexpected outcome: {outcome:?}");
         Ok(())
     }
 
-    /// Subscribes to the views, which are updated at most twenty times a second while something
-    /// changes; the first value may be stale.
+    /// Subscribes to the views, the snapshots of the node that user interfaces show. They are
+    /// updated at most twenty times a second, and the first value may be stale.
     pub fn views(&self) -> watch::Receiver<Arc<Views>> {
         let views = self.views.subscribe();
 
-        // The request only wakes the event loop, so errors are ignored: with a full queue the loop
-        // wakes anyway, and with a closed queue no update follows.
+        // Wake the event loop, so that it notices the new subscriber. A failure does not matter: if
+        // the queue is full the loop wakes anyway, and if it is closed the node has stopped.
         let _ = self.requests.try_send(DriverRequest::Watched);
 
         views
@@ -173,8 +175,11 @@ impl NodeHandle {
             return Err(AskError::TimedOut);
         };
 
+        // The outer error means that the event loop did not reply, the inner that the command
+        // failed.
         match outcome?? {
             CommandOutcome::Name(NameOutcome::Owner(owner)) => Ok(owner),
+            // `WaitFor` has none of these outcomes.
             CommandOutcome::Done
             | CommandOutcome::Invite { .. }
             | CommandOutcome::Names(_)
@@ -184,8 +189,9 @@ impl NodeHandle {
         }
     }
 
-    /// Runs `read` on the node between two steps: names are in [`Node::registry`], namespaces in
-    /// [`Node::namespaces`]. `read` must be short, as the node waits for it.
+    /// Runs `read` inside the event loop, with access to the node's state, such as
+    /// [`Node::registry`] and [`Node::namespaces`]. `read` must be quick, because it blocks the
+    /// loop.
     ///
     /// # Errors
     ///
@@ -225,7 +231,8 @@ impl NodeHandle {
     pub fn lookup(&self, name: &Name) -> Option<Route> {
         let route = self.parts.rpc.routes().get(name)?;
 
-        // An exclusive agent of this node is reachable only during its lease.
+        // An exclusive agent, whose route has a fencing token, must never serve in two places at
+        // once. Once our lease has expired, another node may have started it, so hide our instance.
         let is_local_exclusive = route.token.is_some() && route.node == self.id;
         if is_local_exclusive && !self.parts.name_lease.is_valid() {
             return None;
@@ -253,6 +260,8 @@ impl NodeHandle {
         let evidence = self.parts.net.evidence().await;
         let views = self.view_now().await?;
 
+        // Inspect this machine for the causes of what the network probes found, such as the program
+        // that occupies one of our ports.
         let ports = evidence.ports.clone();
         let peers: Vec<_> = evidence.peers.iter().filter_map(|peer| peer.address).collect();
         let multicast_checks = evidence.multicast.as_deref().unwrap_or_default();

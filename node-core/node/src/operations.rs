@@ -1,10 +1,11 @@
-//! Operations of several steps on a running node: [`backup`], [`apply`] and [`retire`].
+//! Multi-step operations on a running node: [`backup`], [`apply`] and [`retire`].
 //!
 //! An operation keeps its progress in the memory of the node that runs it.
 //!
 //! # Not here
 //!
-//! Requests, rights of callers, and the advice for errors: [`control`](crate::control).
+//! [`control`](crate::control) parses the requests, checks the caller's rights, and turns errors
+//! into advice for the user.
 
 pub(crate) mod apply;
 pub(crate) mod backup;

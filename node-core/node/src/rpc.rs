@@ -1,5 +1,5 @@
-//! Agent messages: remote procedure calls to agents by name. Messages bypass the node, which only
-//! publishes routes.
+//! Remote procedure calls to agents by name. Calls bypass the node's event loop, which only
+//! publishes the *routes*: the node and instance at which each agent currently runs.
 //!
 //! A call looks up its route in [`Routes`], then calls the agent here or sends a frame to the
 //! agent's node, and waits for the response. If that node does not run the instance, or is not
@@ -16,10 +16,11 @@
 //!   progress here, and this node at most [`MAX_AWAITED_CALLS`] there; further calls are rejected
 //!   as busy.
 //! - **C3 Ends.** Every call ends by its deadline, for the caller and on the node that executes it.
-//!   There, a call with an idempotency key continues until the agent answers or ends, for callers
-//!   that repeat it.
+//!   The exception is a call with an idempotency key, which the executing node continues until the
+//!   agent answers or ends, so that a retry can get its result.
 //! - **C4 Once by key.** A call that is repeated under its key is not executed again: it gets the
-//!   first answer, as long as the agent's node remembers the key. A hand-off takes the keys along.
+//!   first answer, as long as the agent's node remembers the key. In a planned move of the agent,
+//!   the keys move with it.
 //! - **C5 Ordered.** Calls of one caller to one agent over a live link, with one priority, are
 //!   delivered in the order in which they were sent.
 //! - **C6 Authorised.** A frame or a query is served only if the role of its authenticated sender
@@ -70,5 +71,5 @@ pub const MAX_BODY_LEN: usize = 1 << 20;
 /// Maximum number of log lines per request.
 pub const MAX_LOG_LINES: u32 = 1_000;
 
-/// Agent messages between this node's agents and the fabric.
+/// The RPC layer of a real node, with its hosted agents and its network.
 pub(crate) type NodeRpc = Rpc<HostedAgents, covey_net::Net>;

@@ -1,9 +1,9 @@
 //! Settings of a running node, kept in sync with the replicated settings of the cluster.
 //!
-//! [`NodeSettings`] answers reads and accepts changes. A task follows the Raft group, resolves the
-//! layers and applies the result to the components of the node without a restart. The last known
-//! cluster settings, and changes that wait for a majority, are stored in a file of the data folder,
-//! so both survive a restart in a partition.
+//! [`NodeSettings`] answers reads and accepts changes. A task follows the Raft group, combines the
+//! cluster's settings with the defaults and local overrides, and applies the result to the running
+//! node. A change that waits for a majority is *pending*. Pending changes and the last known
+//! cluster settings are cached in a file, so both survive a restart during a network partition.
 //!
 //! # Invariants
 //!

@@ -46,7 +46,7 @@ pub fn wall() -> Wall {
     Wall(wall_micros() / 1_000)
 }
 
-/// Returns the wall clock in microseconds since the Unix epoch, for the start of spans.
+/// Returns the wall clock in microseconds since the Unix epoch, as needed for the spans of traces.
 #[must_use]
 pub fn wall_micros() -> u64 {
     let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();

@@ -10,7 +10,8 @@ mod unix {
 
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-    /// `OPEN_MAX` of macOS, some versions of which refuse their own maximum (setrlimit(2)).
+    /// Limit to ask for if the maximum is refused. Some versions of macOS report a maximum that
+    /// they do not accept, and allow only `OPEN_MAX` (setrlimit(2)).
     const FALLBACK: u64 = 10_240;
 
     /// Limit with which this process started; set when the limit is raised.

@@ -10,7 +10,8 @@ use std::{
 
 use crate::mount_table::unescape;
 
-/// Verifies that nothing is mounted at `dir` or below it. A missing folder and a link pass.
+/// Verifies that nothing is mounted at `dir` or below it. Succeeds if `dir` is missing or a
+/// symlink.
 ///
 /// # Errors
 ///
@@ -27,7 +28,7 @@ pub fn check_none_in(dir: &Path) -> io::Result<()> {
 
 /// Returns a mount point at `dir` or below it.
 fn find(dir: &Path) -> io::Result<Option<PathBuf>> {
-    // On Windows a mount point is a link, which no removal follows.
+    // On Windows a mount point is a link, and deleting a folder does not follow links.
     if cfg!(windows) {
         return Ok(None);
     }
@@ -43,7 +44,7 @@ fn find(dir: &Path) -> io::Result<Option<PathBuf>> {
     }
 }
 
-/// Searches a table in the format of fstab(5).
+/// Searches a table in the format of fstab(5), whose second field is the mount point.
 fn find_in_table(dir: &Path, table: &str) -> Option<PathBuf> {
     let dir = dir.to_string_lossy();
     table

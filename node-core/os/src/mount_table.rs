@@ -86,7 +86,8 @@ impl MountTable {
         Some(address.trim_end_matches('/').to_owned())
     }
 
-    /// Returns a mount point above `path` that `/etc/fstab` lists, and at which nothing is mounted.
+    /// Detects that `path` belongs on a disk that is not mounted. Returns the mount point that
+    /// `/etc/fstab` lists for that disk.
     #[must_use]
     pub fn missing_above(&self, path: &Path) -> Option<PathBuf> {
         // Without a table, every mount would seem to be missing.

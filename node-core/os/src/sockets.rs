@@ -23,7 +23,7 @@ pub struct TcpSocketEntry {
     remote: SocketAddr,
     /// Id of the user who owns the socket.
     pub user: u32,
-    /// Number by which the descriptors of a process name the socket; 0 once all have closed it.
+    /// Identifies the socket in `/proc/PID/fd`; 0 once no process has the socket open.
     pub inode: u64,
 }
 
@@ -123,7 +123,8 @@ fn sockets_at(address: SocketAddr) -> io::Result<Vec<TcpSocketEntry>> {
     Ok(sockets)
 }
 
-/// Returns the sockets that may get the connections to `port` of 127.0.0.1, or else of `::1`.
+/// Returns the sockets that listen for connections to `127.0.0.1:port`. If there are none in the
+/// IPv4 table, returns those for `[::1]:port`.
 ///
 /// # Errors
 ///
@@ -147,7 +148,7 @@ fn localhost_listeners_in(table: &'static str, port: u16) -> io::Result<Vec<TcpS
 ///
 /// # Errors
 ///
-/// `PermissionDenied` for a process of another user, and for one with further privileges.
+/// `PermissionDenied` if the process belongs to another user, or has more privileges than this one.
 pub fn inodes_of(process: i32) -> io::Result<Vec<u64>> {
     let mut inodes = Vec::new();
     for descriptor in fs::read_dir(format!("/proc/{process}/fd"))? {

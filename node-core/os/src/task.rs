@@ -31,6 +31,7 @@ pub struct TaskSet {
     panic: Arc<OnceLock<TaskPanic>>,
 }
 
+/// Tasks of a `TaskSet`, shared by its clones.
 #[derive(Debug, Default)]
 struct Members {
     tasks: Vec<Task>,
@@ -101,7 +102,8 @@ impl TaskSet {
         self.insert(Task::spawn_on(future, runtime));
     }
 
-    /// Spawns a task without which the owner cannot work; [`Self::panic`] reports its panic.
+    /// Spawns a *critical* task, one that the owner cannot work without. If it panics,
+    /// [`Self::panic`] reports that.
     pub fn spawn_critical(
         &self,
         name: &'static str,

@@ -15,8 +15,9 @@ use tokio::{
     time::{Instant, Interval, MissedTickBehavior, interval, interval_at, sleep_until, timeout_at},
 };
 
-/// Time by which a timer may be early. It covers the delay from a wake-up until a task runs, so
-/// that a timer with the period of the wake-ups does not miss the next one.
+/// How early a timer may fire. A task sets its next timer slightly after a wake-up. Without this
+/// margin, a 100 ms timer would not be quite due at the next wake-up, 100 ms later, and would miss
+/// it.
 const MAX_ADVANCE: Duration = Duration::from_millis(10);
 
 /// Waiting timers of this process; set once coalescing is enabled.
@@ -57,8 +58,8 @@ pub fn share_wakeup() {
     }
 }
 
-/// Waits for about `period`. Returns the time by which the timer exceeded its tolerance, which
-/// measures a stall of the process.
+/// Waits for about `period`. Returns how much later than allowed the wait ended, which shows for
+/// how long the process was stalled.
 pub async fn pause(period: Duration) -> Duration {
     if let Some(waiters) = WAITERS.get() {
         let (wakeup, latest) = waiters.add(period);
@@ -73,7 +74,8 @@ pub async fn pause(period: Duration) -> Duration {
 }
 
 impl Waiters {
-    /// Adds a timer. Returns the signal of a shared wake-up, and the latest time of the timer.
+    /// Adds a timer. Returns a receiver that completes at a suitable shared wake-up, and the
+    /// deadline at which the caller must wake up by itself if none has come.
     fn add(&self, period: Duration) -> (oneshot::Receiver<()>, Instant) {
         let now = Instant::now();
         let earliest = now + period.saturating_sub(MAX_ADVANCE);

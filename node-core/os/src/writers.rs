@@ -11,12 +11,12 @@ use std::{
     time::Duration,
 };
 
-/// Time in which a process that is ending closes its files.
+/// Time that an exiting process is given to close its files.
 const CLOSE_TIME: Duration = Duration::from_millis(500);
 
 /// Verifies that no other process has a file below `dir` open for writing. Blocks.
 ///
-/// Only Linux lists the open files, and those of other users only to `root`.
+/// This works only on Linux, and only `root` sees the files that other users have open.
 ///
 /// # Errors
 ///
@@ -35,10 +35,10 @@ pub fn check_none_in(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// Returns `true` if a process would still reach `dir` after a rename: it has its current folder
-/// there, or may have it mounted. Blocks.
+/// Returns `true` if a process has its working directory in `dir`, or may have `dir` mounted, as a
+/// container does. Such a process would keep using the folder even after a rename. Blocks.
 ///
-/// As in [`check_none_in`], only `root` sees the current folders of other users' processes.
+/// As in [`check_none_in`], only `root` sees the working directories of other users' processes.
 #[must_use]
 pub fn is_entered(dir: &Path) -> bool {
     let Ok(dir) = dir.canonicalize() else { return false };

@@ -1,4 +1,4 @@
-//! Raft clock, as advanced by the leader, and the time between two entries.
+//! Raft clock: the shared time against which deadlines in the cluster state are measured.
 //!
 //! All members must agree on when a deadline in the cluster state has passed, so they cannot use
 //! their own clocks. Instead, the leader writes the *Raft clock*, a monotonic time in nanoseconds,
@@ -30,9 +30,9 @@ impl LeaderClock {
     /// Returns the Raft clock while this node leads in `term`. `lower_bound` is the time according
     /// to the applied entries.
     ///
-    /// The bound is checked at every call, because a restarted node may lead before it has applied
-    /// its log. The first bound can then be days behind the last entry, and all deadlines would
-    /// wait until the clock has caught up.
+    /// We check the bound on every call, not only when the term starts. A restarted node may become
+    /// leader before it has replayed its log, so the first bound can be days too low. Unless the
+    /// clock then jumps forward, no deadline would pass for days.
     pub(super) fn now(&self, term: u64, lower_bound: u64) -> u64 {
         let now = Instant::now();
         let mut leader_term = self.0.lock();
@@ -59,8 +59,9 @@ impl LeaderClock {
 
 /// Time since an entry last advanced the Raft clock, counted only while the group has a leader.
 ///
-/// Deadlines thus pass even if leaders change more often than entries are written. Time without a
-/// leader does not count, because no client could meet a deadline then.
+/// A new leader adds this time to the clock in the last entry. Otherwise each change of leader
+/// would lose it, and in an idle cluster a deadline might never pass. Time without a leader does
+/// not count, because no client could have met a deadline then.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct IdleTime {
     /// Time accumulated up to the last call of [`Self::record_leader`].
@@ -86,8 +87,8 @@ impl IdleTime {
         self.elapsed().saturating_nanos()
     }
 
-    /// Returns `true` if this node has missed a noticeable part of the time by which an entry
-    /// advances the Raft clock.
+    /// Returns `true` if a new entry advances the Raft clock by noticeably more than this node has
+    /// counted since the previous entry.
     pub(super) fn lags_behind(self, advance_nanos: u64) -> bool {
         /// Exceeds the usual variation in the delay of entries.
         const TOLERANCE: Duration = Duration::from_secs(1);

@@ -4,6 +4,9 @@
 //! `Primitives` serves both the node's user and its agents. It turns changes into proposals, and
 //! answers reads from the cluster state; the rules of each primitive are in `covey-cluster-logic`.
 //! A *holder* is the agent or the user's session to which a lease is granted.
+//!
+//! Each read also returns the *revision* of the state that it saw: the number of proposals that had
+//! been applied.
 
 use std::{sync::Arc, time::Duration};
 
@@ -46,7 +49,7 @@ pub struct Primitives {
 pub struct CoordinationView {
     /// Raft group; `None` while this node opens its store, or if the store is unusable.
     pub group: Option<GroupView>,
-    /// Index of the last applied log entry; all other fields are as of this entry.
+    /// Revision of the cluster state that the lists below were read from.
     pub index: u64,
     /// Held locks, elections, semaphores and leases of nodes, at most [`Primitives::MAX_LISTED`].
     pub locks: Vec<LockView>,
@@ -58,7 +61,7 @@ pub struct CoordinationView {
     pub variables: Vec<VariableRow>,
     /// Decisions, same limit.
     pub decisions: Vec<DecisionView>,
-    /// Held names of namespaces with the consensus backend, same limit.
+    /// Leased names in the namespaces that use Raft, same limit.
     pub names: Vec<NameLeaseView>,
 }
 
@@ -133,8 +136,7 @@ impl Primitives {
         }
     }
 
-    /// Returns the leases and the queue of a lock, an election or a semaphore, and the log index of
-    /// the read.
+    /// Returns the leases and the queue of a lock, election or semaphore, and the revision.
     ///
     /// # Errors
     ///
@@ -147,7 +149,7 @@ impl Primitives {
         self.read(freshness, |state| state.lock_state(lock).cloned()).await
     }
 
-    /// Returns a counter and the log index of the read.
+    /// Returns a counter, and the revision.
     ///
     /// # Errors
     ///
@@ -160,7 +162,7 @@ impl Primitives {
         self.read(freshness, |state| state.counter(counter)).await
     }
 
-    /// Returns a variable and the log index of the read.
+    /// Returns a variable, and the revision.
     ///
     /// # Errors
     ///
@@ -173,7 +175,7 @@ impl Primitives {
         self.read(freshness, |state| state.variable(variable).cloned()).await
     }
 
-    /// Returns the settled answer to a question and the log index of the read.
+    /// Returns the settled answer to a question, and the revision.
     ///
     /// # Errors
     ///
@@ -207,7 +209,7 @@ impl Primitives {
         self.read_all(freshness, |state| reader(state.coordination())).await
     }
 
-    /// Reads the cluster state, and returns the log index of the read as well.
+    /// Passes the whole cluster state to `reader`, and returns its result and the revision.
     ///
     /// # Errors
     ///

@@ -1,9 +1,12 @@
-//! Store of a Raft group: a single task writes, and commits waiting jobs together.
+//! On-disk store of a Raft group. A single task does all writes, and batches those that are queued.
 //!
 //! The log and the state machine keep their data in memory, so the store is read only when it
 //! opens. Both send their changes through a `LogDisk` handle. An append returns as soon as it is
 //! queued, and the caller waits for the disk separately; every other write returns once it is
 //! durable.
+//!
+//! In this module, a *commit* is an atomic, synced write to the local store. It has nothing to do
+//! with an entry being committed by a Raft majority.
 
 mod checksum;
 mod durable;
@@ -45,13 +48,13 @@ const MAX_BATCH_WRITES: usize = 4_096;
 /// Change of the store.
 #[derive(Clone, Debug)]
 pub(super) enum LogWrite {
-    /// Adds a log entry.
+    /// Adds a log entry, given as its index and its encoding.
     Entry(u64, Vec<u8>),
     /// Removes the entries from this index on.
     Truncate(u64),
     /// Removes the entries up to this index.
     Purge(u64),
-    /// Sets the value of a key.
+    /// Sets a metadata value, under a key such as `LogDisk::VOTE`.
     Meta(&'static str, Vec<u8>),
 }
 
@@ -65,7 +68,7 @@ pub(super) trait CommitTarget: Send + 'static {
         pending()
     }
 
-    /// Writes the header file beside the store, which is not updated with each commit.
+    /// Writes the header file, which records the number of commits so that their loss is noticed.
     fn write_header(&mut self) -> impl Future<Output = ()> + Send {
         ready(())
     }
@@ -77,8 +80,8 @@ type WriteWaiter = Option<oneshot::Sender<Result<(), io::Error>>>;
 /// Writes that are committed together.
 pub(super) struct LogJob {
     pub(super) writes: Vec<LogWrite>,
-    /// Set if the job appends entries of this node as the leader. The followers write the same
-    /// entries in parallel.
+    /// Set if the job appends entries that this node created as the leader. Such a write must not
+    /// block the runtime, which is sending the same entries to the followers.
     is_from_leader: bool,
     reply: WriteWaiter,
 }
@@ -222,8 +225,8 @@ fn closed_error() -> io::Error {
     io::Error::other("the Raft store is closed")
 }
 
-/// Runs the writing task until the store is closed or the last handle is dropped. After a failure,
-/// all further writes fail, so that the disk holds a prefix of the requested writes.
+/// Runs the writing task until the store is closed or the last handle is dropped. Once a write has
+/// failed, all later ones fail too, because they would leave a gap in the log.
 async fn run_writer(
     mut target: impl CommitTarget,
     mut requests: mpsc::Receiver<DiskRequest>,

@@ -32,7 +32,7 @@ pub enum ProposeError {
     /// Nothing changed; try again.
     #[error("the Raft group has no leader yet")]
     NoLeader,
-    /// The role of the node does not allow the proposal, or the node acts for another one; nothing
+    /// This node's role does not allow the proposal, or it was made in another node's name; nothing
     /// changed.
     #[error("the role of this node does not allow it")]
     Forbidden,
@@ -80,15 +80,15 @@ pub enum ConsensusError {
     #[error("the Raft store {} has unreadable data: {what}", path.display())]
     Damaged {
         path: PathBuf,
-        /// Unreadable content.
+        /// Name of the unreadable value, such as "the vote".
         what: &'static str,
         source: wire::FormatError,
     },
     /// Entries are missing in the middle of the log. See `Damaged` for the remedy.
     #[error("the log in the Raft store {} has a gap", path.display())]
     Gap { path: PathBuf },
-    /// Acknowledged commits lie behind an unreadable part of the journal. See `Damaged` for the
-    /// remedy.
+    /// fjall's journal is unreadable in the middle, so the acknowledged writes after that point are
+    /// lost. See `Damaged` for the remedy.
     #[error("commits in the Raft store {} cannot be read", path.display())]
     Torn { path: PathBuf },
     /// The store is empty, although its header file exists. See `Damaged` for the remedy.
@@ -109,7 +109,7 @@ pub enum ConsensusError {
     /// No random number is available.
     #[error(transparent)]
     Entropy(#[from] covey_os::entropy::EntropyError),
-    /// openraft failed to start, or the store of a new generation could not be written.
+    /// openraft failed to start, or a recovery could not write the store of the new Raft group.
     #[error("the Raft group does not start: {0}")]
     Raft(String),
 }
@@ -132,8 +132,8 @@ impl ConsensusError {
     }
 }
 
-/// Classifies an error of fjall. A missing or truncated file is damage as well; any other failure
-/// of the operating system is not.
+/// Returns `true` if a fjall error means that the store is damaged. Missing, truncated and invalid
+/// files count as damage. Other I/O errors, such as a full disk, do not.
 fn is_damage(error: &fjall::Error) -> bool {
     use ErrorKind::{InvalidData, InvalidInput, NotFound, UnexpectedEof};
 

@@ -1,4 +1,7 @@
-//! Faults of the Raft group's store, for users.
+//! Faults of the Raft group's store, as they are reported to users.
+//!
+//! A damaged store is not repaired but *quarantined*: it is set aside, and the node starts over
+//! with an empty store. Normally the other members then refill that store by replication.
 
 use std::path::PathBuf;
 
@@ -14,12 +17,12 @@ pub enum RaftStoreFault {
         /// Path of the quarantined store.
         quarantine_path: PathBuf,
     },
-    /// The store is damaged, and no other member can refill an empty one. The quarantine needs a
-    /// user's confirmation, since the Raft group loses the content.
+    /// The store is damaged, and there is no other member to refill an empty one. A quarantine
+    /// would lose the cluster state for good, so a user has to confirm it.
     Damaged { path: PathBuf, reason: String },
     /// The store is unusable, for now or with this version of Covey.
     Unusable { path: PathBuf, reason: String },
-    /// The store accepts no writes until the disk does.
+    /// The disk refuses writes, for example because it is full. The store resumes once it recovers.
     Stopped { path: PathBuf, refusal: VolumeRefusal },
 }
 
@@ -32,7 +35,7 @@ pub enum QuarantineError {
     /// The store is not damaged.
     #[error("the Raft store is not damaged")]
     NotDamaged,
-    /// The new generation could not be written.
+    /// The store of the new, empty Raft group could not be written.
     #[error(transparent)]
     Store(#[from] ConsensusError),
 }

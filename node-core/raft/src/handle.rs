@@ -1,8 +1,9 @@
 //! Handle to the Raft group of the node's current cluster.
 //!
 //! A group does not live as long as the node: it is replaced when the node joins another cluster,
-//! or when a forced recovery starts a new *generation*. The rest of the node therefore keeps this
-//! handle, and asks it for the group at each use. A background task opens and closes the groups.
+//! or when an admin forces a recovery from a lost majority, which starts a new *generation* of the
+//! group. The rest of the node therefore keeps this handle, and asks it for the group at each use.
+//! A background task opens and closes the groups.
 
 use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
 
@@ -24,11 +25,11 @@ use super::{
     lifecycle::{ClusterContext, GroupFollower, NewGeneration, QuarantineRequest},
 };
 
-/// Capacity for requests to quarantine a store.
+/// Capacity of the channel for `quarantine_store` requests.
 const QUARANTINE_CAPACITY: usize = 4;
 
 /// Handle to the Raft group of the node's current cluster; cheap to clone. After a change of
-/// cluster, the old group is closed, and its store stays.
+/// cluster, the old group is closed, but its store remains on disk.
 #[derive(Clone)]
 pub struct ConsensusHandle {
     current: Arc<ArcSwapOption<RaftGroup>>,
@@ -51,7 +52,8 @@ impl ConsensusHandle {
     /// Time that a request waits for the Raft group to open.
     const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
-    /// Starts the task that follows [`Self::update_membership`]; the stores lie in `folder`.
+    /// Starts the background task, which keeps the Raft stores in `folder`. No group opens until
+    /// [`Self::update_membership`] names a cluster.
     #[must_use]
     pub fn start(folder: PathBuf, me: NodeId, transport: Arc<dyn RaftTransport>) -> Self {
         let current = Arc::default();
@@ -188,9 +190,11 @@ impl ConsensusHandle {
         self.thresholds.send_replace(thresholds);
     }
 
-    /// Writes the first snapshot of a new generation, from this node's data of a group that lost
-    /// its majority. Returns the number and the revision of the generation, which opens once the
-    /// cluster has adopted it.
+    /// Recovers from a lost majority, by creating a new generation from this node's copy of the
+    /// state. Returns the generation's number and its state's revision.
+    ///
+    /// This only writes the new store. The group opens once the cluster has adopted the generation,
+    /// and [`Self::update_membership`] names it.
     ///
     /// # Errors
     ///
@@ -207,14 +211,14 @@ impl ConsensusHandle {
         Ok((generation, revision))
     }
 
-    /// Fault of the Raft group's store, if any.
+    /// Subscribes to the current fault of the Raft group's store; `None` while it is healthy.
     #[must_use]
     pub fn fault(&self) -> watch::Receiver<Option<RaftStoreFault>> {
         self.fault.clone()
     }
 
-    /// Leaves the damaged store of the Raft group in place, and writes the first snapshot of a new,
-    /// empty generation. The generation opens once the cluster has adopted it.
+    /// Gives up on a damaged store, and creates a new, empty generation. The damaged store stays on
+    /// disk. The new group opens once the cluster has adopted the generation.
     ///
     /// # Errors
     ///

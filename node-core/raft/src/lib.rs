@@ -13,19 +13,20 @@
 //! - **G1 One group.** Only the founder of a cluster founds its Raft group, once; the leader admits
 //!   all other members.
 //! - **G2 Durable.** No write is acknowledged before a majority of the voters has it on disk.
-//! - **G3 Never silent.** Every proposal ends by its deadline, which a slow network extends:
-//!   applied, rejected, not started, or unknown.
+//! - **G3 Never silent.** Every proposal gets an outcome by its deadline: applied, rejected, not
+//!   started, or unknown. On a slow network, the deadline is extended.
 //! - **G4 No needless elections.** A node that does not reach a majority of the voters starts no
 //!   election, so that it returns from a partition or from sleep without raising the term.
-//! - **G5 An identity is a disk.** A node without its store gets a new Raft id, and counts as a new
-//!   member.
+//! - **G5 An identity is a disk.** A node that loses its store has forgotten its votes, so it gets
+//!   a new Raft id and counts as a new member.
 //! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
-//! - **G7 What was damaged is not believed.** A damaged store is quarantined, and the other members
-//!   refill an empty one. Without other members, a quarantine needs a user's confirmation.
-//! - **G8 No replay.** A member reports while its state is older than a state that it had before,
-//!   and its node starts no work based on such a state.
-//! - **G9 No observer decides.** An observer gets no vote, and its messages neither change the log
-//!   nor depose a leader. A voter that becomes an observer passes on its vote.
+//! - **G7 What was damaged is not believed.** A damaged store is quarantined (set aside), and the
+//!   other members refill an empty one. If there are none, a user has to confirm the quarantine.
+//! - **G8 No replay.** While a member replays its log, its state may show finished work as still
+//!   open. The member reports that it is replaying, and its node starts no work from such a state.
+//! - **G9 No observer decides.** An observer (a read-only member) gets no vote, and its messages
+//!   neither change the log nor depose a leader. A voter that becomes an observer passes on its
+//!   vote.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes
 //! in `tests/cluster/{consensus,histories}.rs`.

@@ -1,9 +1,10 @@
 //! Task that opens and closes Raft groups, and handles faults of their stores.
 //!
-//! A node has at most one Raft group open: the current generation of its cluster. The task switches
-//! groups when the cluster or the generation changes. It also checks the store every second, and
-//! reopens the group once a fault, such as a full disk, has passed. A damaged store is never
-//! deleted but quarantined, which means that it is set aside and no longer read (G7).
+//! A node has at most one Raft group open. A forced recovery replaces a cluster's group with a new
+//! one, its next *generation*. The task switches groups when the cluster or the generation changes.
+//! It also checks the store every second, and reopens the group once a fault, such as a full disk,
+//! has passed. A damaged store is *quarantined*: it is set aside and never read again (invariant G7
+//! in the crate docs).
 
 use std::{
     error::Error as _,
@@ -37,7 +38,8 @@ pub struct NewGeneration {
 /// Reply channel of a request to quarantine the damaged store.
 pub(super) type QuarantineRequest = oneshot::Sender<Result<NewGeneration, QuarantineError>>;
 
-/// Task that opens and closes Raft groups.
+/// Task that opens and closes Raft groups. It follows the node's cluster, and has nothing to do
+/// with the Raft role of a follower.
 pub(super) struct GroupFollower {
     /// Folder that contains one store per group.
     pub(super) folder: PathBuf,
@@ -87,7 +89,8 @@ impl GroupFollower {
         }
     }
 
-    /// Passes the membership on to the open group, or switches to the group that it names.
+    /// Passes the membership on to the open group, or switches groups if the cluster or the
+    /// generation has changed.
     async fn update_membership(&mut self, cluster: ClusterId, membership: MembershipSnapshot) {
         let group_id = RaftGroupId { cluster, generation: membership.generation };
         if let Some((target_id, sender)) = &self.target
@@ -100,6 +103,8 @@ impl GroupFollower {
         self.close_group().await;
         let (sender, _) = watch::channel(membership);
         self.target = Some((group_id, sender));
+
+        // Any fault so far concerned the previous group's store.
         self.fault.send_replace(None);
         self.open().await;
     }
@@ -130,7 +135,7 @@ impl GroupFollower {
                 self.set_fault(RaftStoreFault::Unusable { path, reason });
             }
         } else if error.is_damage() {
-            // No other member has the data, so a user must decide whether to give it up (G7).
+            // No other member has the data, so a user must decide whether to give it up.
             self.set_fault(RaftStoreFault::Damaged { path, reason });
         } else if let Err(refusal) = volume::probe(&self.folder) {
             self.set_fault(RaftStoreFault::Stopped { path, refusal });
@@ -196,6 +201,7 @@ impl GroupFollower {
                     self.fault.send_replace(None);
                 }
             }
+            // The group is healthy.
             (_, Some(_)) if !is_stopped => {}
             // The group has stopped or did not open. Reopening is safe, because the disk holds
             // every acknowledged entry.
@@ -209,9 +215,9 @@ impl GroupFollower {
         }
     }
 
-    /// Starts a new generation at a user's request. The damaged store stays in place as the old
-    /// generation, so that the request can be repeated after a failure. The founder of the cluster
-    /// is not required, since that node may be gone.
+    /// Creates an empty generation, after a user has agreed to give up the damaged store. That
+    /// store is not touched, so the request can be repeated if it fails. Any admin's node may do
+    /// this, because the cluster's founder may be gone.
     async fn start_new_generation(&self) -> Result<NewGeneration, QuarantineError> {
         if !matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. })) {
             return Err(QuarantineError::NotDamaged);

@@ -18,8 +18,8 @@ use super::{
     types::{LogEntry, LogId, RaftId, StorageError, Types, Vote},
 };
 
-/// Maximum size of an append in bytes, unless a single entry is longer. Heartbeats queue behind an
-/// append, and a link of 20 Mbit/s carries this much within one heartbeat interval.
+/// Maximum size in bytes of one append message, unless a single entry is longer. Heartbeats have to
+/// wait behind it, so it is small enough to send within one heartbeat interval at 20 Mbit/s.
 const MAX_APPEND_BYTES: usize = 256 * 1024;
 
 /// Log of one Raft group; clones share it.
@@ -120,12 +120,11 @@ impl CachedEntries {
     }
 }
 
-/// Marks this node's own committed vote as uncommitted, so that a former leader needs a new
-/// election after a restart.
+/// Makes a node that was the leader before a restart win a new election first.
 ///
-/// Otherwise openraft would continue the old term without knowing the commit index. It would take
-/// the first entry of the term for the commit point, and serve reads that lack acknowledged
-/// entries.
+/// In openraft, a *committed* vote for oneself means "I am the leader", so we clear that flag.
+/// Otherwise openraft would continue the old term without knowing the commit index. It would assume
+/// that only the term's first entry is committed, and serve reads that miss acknowledged writes.
 fn end_stale_leadership(vote: Vote, id: RaftId) -> Vote {
     let was_leader = vote.committed && vote.leader_id.node_id == id;
     Vote { committed: vote.committed && !was_leader, ..vote }
@@ -202,9 +201,10 @@ impl RaftLogStorage<Types> for RaftLog {
         Ok(self.cache.lock().vote)
     }
 
-    /// Completes the callback before the entries are durable, so that leader and followers write in
-    /// parallel (Ongaro, 2014, section 10.2.1). No entry is acknowledged or applied before its
-    /// sync: see [`LogDisk::wait_for_appends`].
+    /// Tells openraft that the entries are flushed as soon as they are queued, so that leader and
+    /// followers write in parallel (Ongaro, 2014, section 10.2.1). This is safe because we wait for
+    /// the disk ourselves before we acknowledge or apply an entry: see
+    /// [`LogDisk::wait_for_appends`].
     async fn append<I>(
         &mut self,
         entries: I,

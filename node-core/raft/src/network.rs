@@ -1,4 +1,4 @@
-//! Network of openraft, on top of the fabric (the network of the cluster's members).
+//! Implements openraft's network traits on the fabric (the network of the cluster's members).
 //!
 //! openraft creates a link for each member that it talks to. The link sends appends, votes and
 //! snapshots as requests through `RaftCalls`, and converts the responses and errors back.
@@ -23,13 +23,15 @@ use super::{
     types::{RaftId, RaftNode, Types},
 };
 
-/// Pause of openraft before it retries an unreachable member: less than a heartbeat.
+/// How long openraft waits before it retries an unreachable member. Shorter than a heartbeat.
 const BACKOFF: Duration = Duration::from_millis(100);
 
-/// Time after an acknowledgement in which a member gets the commit index as a one-way message.
+/// A member that acknowledged an append within this time gets a new commit index as a one-way
+/// message, without a response.
 ///
-/// Such a message counts as a success for openraft, so the leader's last contact may be older than
-/// it seems by this time. The check against `RaftGroup::ACK_TIMEOUT` subtracts this time.
+/// We report such a message to openraft as acknowledged, although it may never arrive. The leader's
+/// last real contact can therefore be up to this much older than openraft believes.
+/// `RaftGroup::lacks_acks` shortens its timeout by this time to make up for that.
 pub(super) const RECENT_ACK_WINDOW: Duration = Duration::from_millis(100);
 
 /// Creates links to members.
@@ -44,10 +46,13 @@ pub(super) struct RaftLinks {
 pub(super) struct RaftPeer {
     calls: Arc<RaftCalls>,
     disk: LogDisk,
+    /// Raft id of the member.
     target: RaftId,
+    /// Node on which the member runs.
     peer: RaftNode,
     /// Time of the last append request that the member acknowledged.
     last_ack: Option<Instant>,
+    /// Tracks which commit index the member knows, and sends the one-way messages.
     stream: ReplicationStream,
 }
 
@@ -76,7 +81,8 @@ impl RaftPeer {
             .map_err(rpc_error)
     }
 
-    /// Waits until the entry at `index` is on this node's disk, at most as long as for a response.
+    /// Waits until the entry at `index` is on this node's disk. Gives up after the same timeout as
+    /// a request to the member.
     async fn wait_until_durable(&self, index: u64) -> io::Result<()> {
         let limit = self.calls.timing().request_timeout(self.peer.node());
         match timeout(limit, self.disk.wait_until_durable(index)).await {

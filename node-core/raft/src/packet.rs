@@ -56,13 +56,14 @@ pub(super) enum RaftRequest {
     Propose(ProposalEntry),
     /// Asks the leader for the index that a linearizable read must wait for.
     ReadIndex,
-    /// Asks the leader to remove the leaving sender from the voters.
+    /// Tells the leader that the sender is leaving, and asks to be removed from the voters.
     Leave,
-    /// Asks a voter to start an election, on behalf of the former leader.
+    /// Asks a voter to start an election at once. Sent by a leader that hands over its role.
     TimeoutNow,
-    /// Asks whether the recipient has runs of schedules that may not be in the log yet.
+    /// Asks whether the recipient has an *overlay*: a local copy of the state, in which it kept
+    /// running schedules while there was no majority. Those runs may not be in the log yet.
     HasOverlay,
-    /// Asks a voter whether it misses the leader too, and would vote for the sender.
+    /// Asks a voter whether it has lost contact with the leader too, and would vote for the sender.
     PreVote {
         /// Term and index of the sender's last entry.
         last: (u64, u64),
@@ -70,7 +71,8 @@ pub(super) enum RaftRequest {
 }
 
 impl RaftRequest {
-    /// Returns `true` if the recipient responds without asking others.
+    /// Returns `true` if the recipient responds without asking other members. Only such a request
+    /// is useful for measuring the round-trip time.
     pub(super) fn takes_one_round_trip(&self) -> bool {
         !matches!(self, Self::Propose(_) | Self::ReadIndex | Self::Leave)
     }

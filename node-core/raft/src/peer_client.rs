@@ -30,6 +30,9 @@ use super::{
 };
 
 /// Transport for messages between members.
+///
+/// The provided methods also give the Raft group what only the rest of the node knows: facts about
+/// agents, which are needed to check proposals, and the node's signing key.
 pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
     /// Sends a message, which may be lost. Returns `false` if the member is not connected.
     fn send(&self, to: NodeId, message: Bytes) -> bool;
@@ -39,7 +42,7 @@ pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
         None
     }
 
-    /// Returns `true` if an assertion about an agent holds, as far as this node knows.
+    /// Returns `true` if this node can confirm a statement about an agent, such as who owns it.
     fn confirms(&self, _assertion: Assertion) -> BoxFuture<'_, bool> {
         Box::pin(ready(false))
     }
@@ -50,8 +53,8 @@ pub trait RaftTransport: fmt::Debug + Send + Sync + 'static {
 
 /// Bytes that the slowest supported link (2 Mbit/s) carries within [`BLOCK_TIME`].
 ///
-/// A request gets extra time only for whole blocks. The exact length of a message depends on random
-/// ids, which must not change the timing of a simulated run.
+/// A large request gets a longer timeout, but only in steps of whole blocks. The exact length of a
+/// message depends on random ids, so counting bytes would make simulated runs unrepeatable.
 const BLOCK_LEN: usize = 16 << 10;
 const BLOCK_TIME: Duration = Duration::from_millis(65);
 
@@ -63,7 +66,8 @@ pub(super) struct RaftCalls {
     next_id: AtomicU64,
     /// Reply channels of the pending requests, by recipient and request id.
     pending_replies: Mutex<HashMap<(NodeId, u64), oneshot::Sender<RaftResponse>>>,
-    /// Members that lost their store: their nodes reported a new Raft id.
+    /// Raft ids that no longer exist. A node that loses its Raft store comes back with a new id,
+    /// and rejects requests that are addressed to the old id.
     replaced: Mutex<BTreeSet<RaftId>>,
     /// Requests whose response yields a round-trip sample, even if the response arrives after the
     /// timeout.
@@ -78,8 +82,9 @@ struct MeasuredRequest {
     node: NodeId,
     /// Time at which the request has been fully sent, assuming the slowest supported link.
     sent_at: Instant,
-    /// Upper bound of the round-trip sample. With this bound, the timeout at most doubles per round
-    /// trip, and a node that was frozen once does not count as slow.
+    /// Longest round trip that may be recorded for this request: the member's timeout when it was
+    /// sent. One very late response, say from a node that was briefly frozen, can thus at most
+    /// double the timeout.
     max_sample: Duration,
 }
 
@@ -102,7 +107,7 @@ impl RaftCalls {
         self.transport.host_of(agent)
     }
 
-    /// Returns `true` if an assertion about an agent holds, as far as this node knows.
+    /// Returns `true` if this node can confirm a statement about an agent, such as who owns it.
     pub(super) async fn confirms(&self, assertion: Assertion) -> bool {
         self.transport.confirms(assertion).await
     }
@@ -112,8 +117,8 @@ impl RaftCalls {
         self.transport.sign_jobs(proposal, context);
     }
 
-    /// Numbers requests from a random start: a late response to an earlier process of this node
-    /// must not match a request of this process.
+    /// Creates the client. Request ids start at a random number, so that after a restart a late
+    /// response to the previous process is not mistaken for the response to a new request.
     pub(super) fn new(
         transport: Arc<dyn RaftTransport>,
         group_id: RaftGroupId,
@@ -223,7 +228,7 @@ impl RaftCalls {
         }
     }
 
-    /// Sends entries without expecting a response; the message may be lost.
+    /// Sends a commit notice (an append without entries). It gets no response, and may be lost.
     pub(super) fn send_one_way(
         &self,
         node: NodeId,

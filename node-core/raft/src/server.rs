@@ -1,8 +1,9 @@
 //! Responses to the requests of other members.
 //!
 //! Every Raft message that reaches this node enters through `RaftGroup::on_message`. It checks that
-//! the message is meant for this member and that the sender's role allows it (G9). Each request is
-//! then handled in its own task, so that a slow request does not hold up the next message.
+//! the message is meant for this member and that the sender's role allows it: for example, an
+//! observer must not change the log or depose a leader (invariant G9 in the crate docs). Each
+//! request then runs in its own task, so that a slow request does not hold up the next message.
 
 use std::sync::Arc;
 
@@ -43,8 +44,9 @@ impl RaftGroup {
 
                 if !self.accepts_request(from, to, &request) {
                     tracing::debug!(peer = ?from, "Raft request refused");
-                    // The roles here may lag, so the sender tries again. A leader gets no response,
-                    // because it would repeat its entries without a pause.
+                    // Our view of the sender's role may be out of date, so we answer `NotLeader`,
+                    // which makes the sender try again. Appends and snapshots get no response,
+                    // because a leader would resend them in a tight loop.
                     if !matches!(request, RaftRequest::Append(_) | RaftRequest::Install(_)) {
                         self.calls.send_response(from, id, RaftResponse::NotLeader);
                     }
@@ -89,6 +91,7 @@ impl RaftGroup {
             RaftRequest::Vote(rpc) => {
                 let response = self.raft.vote(rpc).await;
                 if response.as_ref().is_ok_and(|response| response.vote_granted) {
+                    // Give the candidate a full election timeout before competing with it.
                     self.calls.timing().reset_silence();
                 }
                 RaftResponse::Vote(response)
@@ -101,7 +104,8 @@ impl RaftGroup {
                 RaftResponse::Install(self.raft.install_snapshot(rpc).await)
             }
             RaftRequest::Identify => {
-                // In doubt, the group counts as founded, so that it is never founded twice (G1).
+                // If openraft cannot tell, say yes. A wrong "no" could make the sender found a
+                // second Raft group for the same cluster.
                 let founded = self.raft.is_initialized().await.unwrap_or(true);
                 RaftResponse::Identity { id: self.id, founded, last: self.log.last() }
             }
@@ -124,8 +128,8 @@ impl RaftGroup {
         }
     }
 
-    /// Records a message from a current or former leader, whose vote is `vote`. Only a message of
-    /// the current or a later leader restarts the election timeout.
+    /// Records a message from a current or former leader. In openraft, a `Vote` identifies a leader
+    /// and its term. A message from an outdated leader does not restart the election timeout.
     fn on_leader_message(&self, from: NodeId, vote: Vote) {
         let timing = self.calls.timing();
         timing.record_leader(from, vote);

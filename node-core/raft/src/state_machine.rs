@@ -2,7 +2,9 @@
 //!
 //! openraft applies committed entries here, and the rest of the node reads the resulting state or
 //! subscribes to its changes. Only snapshots are written to disk. After a restart, the state begins
-//! at the last snapshot and *replays* the log, so it is out of date for a while (G8).
+//! at the last snapshot and *replays* the log. Until the replay ends, the state may be older than
+//! before the restart, so the node must not start work based on it (invariant G8 in the crate
+//! docs).
 
 use std::{io::Cursor, sync::Arc};
 
@@ -34,6 +36,7 @@ pub(super) struct StateMachine {
     /// Number of applied proposals. One entry may contain several proposals.
     revision: watch::Sender<u64>,
     notifier: Arc<PartNotifier>,
+    /// End of the log on disk at startup.
     initial_end: LogEnd,
 }
 
@@ -41,7 +44,7 @@ pub(super) struct StateMachine {
 /// many entries that do not concern them.
 #[derive(Debug, Default)]
 struct PartNotifier {
-    /// Number of the last published change.
+    /// Sequence number of the latest item in the state's change log.
     changes: watch::Sender<u64>,
     /// For each part, the last entry that may have changed it.
     names: watch::Sender<u64>,
@@ -80,9 +83,12 @@ pub(super) struct LogEnd {
 #[derive(Debug, Default)]
 struct MachineState {
     state: ClusterState,
+    /// Time since an entry last advanced the Raft clock (the time that the leader writes into
+    /// each entry). Used to estimate that clock between entries.
     idle: IdleTime,
     applied: Option<LogId>,
     membership: Membership,
+    /// Latest snapshot: its metadata, and the encoded `ClusterState`.
     snapshot: Option<(SnapshotMeta, Vec<u8>)>,
     /// Point that the state must reach after a start; `None` once the state has reached it.
     replay: Option<ReplayTarget>,
@@ -100,9 +106,12 @@ struct ReplayTarget {
 impl MachineState {
     /// Ends the replay if it is complete, and returns `true` in that case.
     ///
-    /// Log ids compare by term first, so an entry of a later term ends the replay even if the end
-    /// of the log was overwritten. For a member with a new store, the replay ends with its
-    /// admission, which follows all entries that its node applied with the earlier store.
+    /// Usually the replay is complete once the last entry found at startup is applied. A new leader
+    /// may have overwritten that entry. Any entry from the new leader then ends the replay, because
+    /// log ids compare by term first.
+    ///
+    /// A node that lost its store starts with an empty log, so it waits for the entry that admits
+    /// its new Raft id. That entry comes after everything that the node applied before the loss.
     fn end_replay(&mut self) -> bool {
         let Some(target) = &self.replay else { return false };
 
@@ -150,6 +159,7 @@ impl StateMachine {
 
         let last_entry = loaded.entries.values().next_back().map(|entry| entry.log_id);
         machine.replay = Some(ReplayTarget { id: loaded.id, last_entry });
+        // If the snapshot covers the whole log, there may be nothing to replay.
         machine.end_replay();
 
         // The revision at the end of the log includes the proposals that follow the snapshot.
@@ -180,15 +190,18 @@ impl StateMachine {
         self.initial_end
     }
 
-    /// Returns `true` while the state may be older than one that this node has had before (G8).
+    /// Returns `true` while the state may still be older than it was before the restart.
     pub(super) fn is_replaying(&self) -> bool {
         self.machine.read().replay.is_some()
     }
 
-    /// Wakes the subscribers of tasks and schedules after a change of the overlay: the copy of the
-    /// state in which the survivor of two nodes keeps running jobs without a majority.
+    /// Wakes the subscribers of tasks and schedules because the *overlay* changed.
+    ///
+    /// When one of two nodes fails, the other has no majority and cannot write to the log. It keeps
+    /// running jobs in a local copy of the state, the overlay.
     pub(super) fn notify_overlay(&self) {
         for subscribers in [&self.notifier.tasks, &self.notifier.schedules, &self.revision] {
+            // No entry was applied, so the value stays the same. This only wakes the subscribers.
             subscribers.send_modify(|_| {});
         }
     }
@@ -226,7 +239,7 @@ impl StateMachine {
         self.revision.subscribe()
     }
 
-    /// Subscribes to the number of the last published change.
+    /// Subscribes to the sequence number of the latest item in the state's change log.
     pub(super) fn subscribe_changes(&self) -> watch::Receiver<u64> {
         self.notifier.changes.subscribe()
     }
@@ -312,7 +325,7 @@ impl RaftStateMachine<Types> for StateMachine {
             machine.idle = IdleTime::begin();
         }
 
-        // No work starts during the replay (G8), so its end concerns every subscriber.
+        // Subscribers hold back their work during the replay, so wake them all when it ends.
         if machine.end_replay() {
             changed_parts.extend(StatePart::ALL);
         }

@@ -1,7 +1,9 @@
-//! Timeouts that follow the measured round trips, and the pauses between a leader's messages.
+//! Adaptive timeouts. They grow with the measured round trips, and with the pauses between a
+//! leader's messages, so that a slow network does not cause needless elections.
 //!
-//! Safety does not depend on any timeout here. A read waits for a round of heartbeats. The holder
-//! of a lease counts its duration from the request, and the leader from the later grant.
+//! A wrong timeout can only cost time, never correctness. A read waits for a round of heartbeats
+//! instead of trusting a timer. A lease expires for its holder first, because the holder counts
+//! from its request, while the leader counts from the grant, which comes later.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -11,7 +13,7 @@ use tokio::time::Instant;
 
 use super::types::Vote;
 
-/// Measurements of one member.
+/// Delays that this node has measured, and the timeouts derived from them.
 #[derive(Debug)]
 pub(super) struct Timing(Mutex<Measurements>);
 
@@ -29,6 +31,8 @@ struct Measurements {
 
 /// Greatest recent sample, which halves every [`Self::HALF_LIFE`]. A mean would hide the rare
 /// stalls that decide whether a leader keeps its role.
+///
+/// Holds the sample and the time when it was recorded; `None` before the first sample.
 #[derive(Clone, Copy, Debug, Default)]
 struct Peak(Option<(Duration, Instant)>);
 
@@ -80,8 +84,8 @@ impl Timing {
         (2 * peak.get()).max(Self::MIN_REQUEST_TIMEOUT)
     }
 
-    /// Returns the silence after which a leader that is up counts as lost: three times its longest
-    /// recent pause.
+    /// Returns how long a leader may stay silent, although its node is up, before this node wants
+    /// an election: three times the longest recent pause.
     pub(super) fn election_timeout(&self) -> Duration {
         (3 * self.0.lock().pauses.get()).max(Self::MIN_ELECTION_TIMEOUT)
     }
@@ -93,7 +97,8 @@ impl Timing {
         measurements.round_trips.values().map(|peak| peak.get()).fold(stall, Duration::max)
     }
 
-    /// Scales a timeout that suits a fast network by the delay of this one.
+    /// Lengthens a `timeout` that was chosen for a fast network, in proportion to the measured
+    /// delay.
     pub(super) fn stretch(&self, timeout: Duration) -> Duration {
         let factor = self.delay().div_duration_f64(Self::MAX_FAST_DELAY);
         if factor > 1.0 { timeout.mul_f64(factor) } else { timeout }
@@ -130,8 +135,8 @@ impl Timing {
         self.0.lock().silent_since = Instant::now();
     }
 
-    /// Subtracts a stall of this node from the silence, because the leader's messages may have
-    /// arrived meanwhile, and not been read yet.
+    /// Discounts a time during which this node itself was frozen. That time says nothing about the
+    /// leader, whose messages may have arrived and still be waiting to be read.
     pub(super) fn exclude_stall(&self, stall: Duration) {
         let mut measurements = self.0.lock();
         measurements.silent_since = (measurements.silent_since + stall).min(Instant::now());

@@ -21,7 +21,8 @@ openraft::declare_raft_types!(
 /// Raft id of a member: drawn at random for a new store, and never reused.
 pub(super) type RaftId = u64;
 
-/// Proposals that arrived together: one log entry, and one write per disk.
+/// Proposals that arrived together. They share one log entry, and so cost one disk write per
+/// member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ProposalBatch(pub(super) Arc<[ProposalEntry]>);
 
@@ -39,7 +40,8 @@ pub(super) struct AppliedResults(pub(super) Vec<ApplyResult>);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RaftGroupId {
     pub cluster: ClusterId,
-    /// Zero for the first generation; a later one replaced a lost majority or a damaged store.
+    /// Zero for the cluster's first Raft group. A group that lost its majority for good, or whose
+    /// store was damaged, is replaced by a new generation.
     pub generation: u64,
 }
 

@@ -47,6 +47,7 @@ pub struct RaftMemberView {
     pub role: RaftRole,
     /// Set if the member is reachable.
     pub reachable: bool,
-    /// Entries that the member lacks, if this node leads and knows.
+    /// Number of entries by which the member is behind; `None` if unknown. Only the leader knows
+    /// it.
     pub lag: Option<u64>,
 }

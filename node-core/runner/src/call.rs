@@ -21,7 +21,7 @@ pub struct LocalCall {
     /// Deadline of the caller. A message that the agent has not begun by then is withdrawn; a
     /// message in progress may still complete.
     pub deadline: Instant,
-    /// Channel that is set to `true` when the agent begins the message. If it is present,
+    /// Channel that is set to `true` when the agent begins the message. With such a channel,
     /// `deadline` limits only the wait for that moment, and the response has no deadline.
     pub start_signal: Option<watch::Sender<bool>>,
     /// Priority in the agent's mailbox.

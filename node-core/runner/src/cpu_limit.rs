@@ -1,4 +1,5 @@
-//! Limit on the CPU time of a program, by a transient scope of systemd (`systemd.scope(5)`).
+//! Limits the CPU time of a program by running it in a transient systemd scope
+//! (`systemd.scope(5)`).
 //!
 //! The [guard](crate::process_guard), a helper process, moves itself into the scope before it
 //! executes the program, so no child of the program starts outside. `systemd-run` would not do: it
@@ -84,6 +85,9 @@ pub(crate) fn enter_scope(percent: u32) -> io::Result<()> {
 /// `org.freedesktop.systemd1(5)`.
 fn scope_request(unit: &str, process: u32, percent: u32) -> String {
     let microseconds_per_second = u64::from(percent) * 10_000;
+
+    // The signature is followed by the unit's name, the mode `fail` (on a conflict), three
+    // properties (each as name, type and value), and zero auxiliary units.
     format!(
         "call org.freedesktop.systemd1 /org/freedesktop/systemd1 org.freedesktop.systemd1.Manager \
          StartTransientUnit ssa(sv)a(sa(sv)) {unit} fail 3 PIDs au 1 {process} \

@@ -53,7 +53,7 @@ pub enum HttpClientError {
     Body(String),
 }
 
-/// Way in which a request reaches its server. Each has a client with its own pool of connections.
+/// How a request reaches its server. Each transport has its own client and connection pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Transport {
     /// Plain HTTP on this computer. Each request gets a new connection, because an idle connection
@@ -181,6 +181,7 @@ impl Transport {
         let _ = rustls::crypto::ring::default_provider().install_default();
 
         match self {
+            // Plain HTTP needs no root certificates. A pool size of 0 disables connection reuse.
             Self::Loopback => self.builder().tls_certs_only([]).pool_max_idle_per_host(0).build(),
             // A system without root certificates can still reach servers over plain HTTP.
             Self::Direct | Self::Proxied => self.builder().build().or_else(|error| {

@@ -65,7 +65,8 @@ impl JobIdentity {
         self.children.lock().contains(&job)
     }
 
-    /// Returns `true` once the job's token is invalid. A connection of the job may outlast the job.
+    /// Returns `true` once the job's token is invalid. A connection that the job has opened may
+    /// outlast the job, so a check of the token at the time of connecting is not enough.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         self.has_ended.load(Ordering::Acquire)

@@ -35,8 +35,9 @@ pub struct JobProgram {
     pub memory_mib: Option<u32>,
     /// CPU limit in percent of one CPU; `None`: no limit.
     pub cpu_percent: Option<u32>,
-    /// Returns the bytes that stand for a secret in the stored standard output. That output may be
-    /// a dump or an archive, so its reader must be able to undo the replacement.
+    /// Returns the placeholder that replaces a secret in the stored standard output. Masking the
+    /// secret for good would corrupt a dump or an archive, so the reader must be able to turn the
+    /// placeholder back into the secret.
     pub seal_secret: fn(&JobIdentity, &SecretValue) -> io::Result<Vec<u8>>,
 }
 
@@ -215,7 +216,8 @@ impl JobSpool {
         open_file.write_all(&frame).await?;
         open_file.flush().await?;
 
-        // The oldest frame leaves the tail once the later frames are long enough without it.
+        // Track where the last `END_LEN` bytes of output begin. The oldest tracked frame is dropped
+        // as soon as the frames after it hold more than that.
         let old_size = *self.0.size.borrow();
         let output = old_size.output + u64::from(length);
         let mut tail_frames = self.0.tail_frames.lock().await;

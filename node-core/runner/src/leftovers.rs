@@ -4,8 +4,8 @@
 //! which a person can fetch them. They are deleted earlier if there are too many, or if the disk is
 //! full.
 //!
-//! A working folder is set aside by one rename, which needs neither time nor room. Its new name
-//! states its origin, so there is no index on the disk.
+//! A working folder is set aside by renaming it, which is instant and works on a full disk. The new
+//! name records where the folder came from, so no separate index is needed.
 
 #[cfg(test)]
 mod tests;
@@ -29,8 +29,8 @@ use parking_lot::{Mutex, MutexGuard};
 const RETENTION: Duration = Duration::from_hours(7 * 24);
 /// Time after the start of the node in which nothing expires, because its clock may still be wrong.
 const CLOCK_GRACE: Duration = Duration::from_hours(1);
-/// Number of latest runs of an agent whose leftovers stay. As many of its longest runs stay too,
-/// so that a series of crashes does not displace the work of a month.
+/// For each agent, the leftovers of this many latest runs are kept, and of this many longest runs.
+/// With only the latest runs, a few quick crashes would push out the results of a month-long run.
 const MAX_RUNS: usize = 5;
 /// Number of latest jobs whose leftovers stay. This covers all jobs of the largest `covey map`.
 const MAX_JOBS: usize = 10_000;
@@ -44,7 +44,7 @@ pub struct Leftovers {
     wall: fn() -> Wall,
     /// Oldest first; read from the disk at the first use.
     entries: Arc<OnceLock<Mutex<Vec<LeftoverEntry>>>>,
-    /// Reasons, not reported yet, why files could not be copied out of an agent's ended containers.
+    /// Why files could not be copied out of an agent's ended containers, until the node asks.
     failures: Arc<Mutex<BTreeMap<Name, String>>>,
 }
 
@@ -78,16 +78,16 @@ struct LeftoverEntry {
     leftover: Leftover,
     /// Time for which the program ran, in seconds.
     ran_s: u64,
-    /// Earliest expiry by the monotonic clock, so that a jump of the wall clock deletes nothing.
+    /// The leftover does not expire before this instant, even if the wall clock jumps ahead.
     spared_until: Instant,
 }
 
 /// Folders of the leftovers to delete.
 #[derive(Debug)]
 struct Surplus {
-    /// Beyond the limits of time and number.
+    /// Leftovers that are too old, or exceed `MAX_RUNS` or `MAX_JOBS`.
     outdated: Vec<PathBuf>,
-    /// Within those limits, but on a full disk.
+    /// Leftovers that are deleted only because the disk is almost full.
     evicted: Vec<PathBuf>,
 }
 
@@ -132,7 +132,7 @@ impl Leftovers {
         let record_bytes = fs::read(&record).unwrap_or_default();
         let stamps: FolderStamps = wire::decode(&record_bytes).unwrap_or_default();
 
-        // After an error the folder is set aside too, because it may have written files.
+        // If the comparison fails, assume that the program wrote files, so that none are lost.
         let has_written_files = stamps.remove_unchanged(folder).unwrap_or(true);
         if !has_written_files {
             return Ok(None);
@@ -146,7 +146,7 @@ impl Leftovers {
         self.add(folder, origin, run_time.as_secs())
     }
 
-    /// Returns the place at which files from containers are collected for [`Self::add`].
+    /// Returns the folder in which files from containers are collected for [`Self::add`].
     pub(crate) fn draft_path(&self) -> PathBuf {
         self.root.join("draft")
     }
@@ -200,8 +200,8 @@ impl Leftovers {
         evicted.len()
     }
 
-    /// Returns the agents whose ended containers were kept since the last call, each with the
-    /// reason why their files could not be copied.
+    /// Returns the agents whose files could not be copied out of their ended containers since the
+    /// last call, each with the reason. Those containers were kept, so the files still exist.
     #[must_use]
     pub fn take_failures(&self) -> BTreeMap<Name, String> {
         std::mem::take(&mut *self.failures.lock())
@@ -241,7 +241,8 @@ impl Leftovers {
 }
 
 impl Leftover {
-    /// Returns the agent, if these are the excluded files of its data folder.
+    /// Returns the agent if this leftover is a *stash*: the files in the agent's data folder that
+    /// snapshots exclude. Stashes are the only leftovers that never expire.
     pub(crate) fn stash_owner(&self) -> Option<&Name> {
         match &self.origin {
             LeftoverOrigin::Agent(name) if self.expires.is_none() => Some(name),
@@ -280,7 +281,8 @@ impl Leftover {
 }
 
 impl LeftoverEntry {
-    /// Describes a folder that was set aside; `None` for a folder with any other name.
+    /// Describes a folder that was set aside; `None` if `Leftovers::add` has not named it. Whatever
+    /// its age, the leftover does not expire within `spared_for` from now.
     fn read(path: PathBuf, spared_for: Duration) -> Option<Self> {
         let parts: Vec<&str> = path.file_name()?.to_str()?.splitn(5, '-').collect();
         let [at, ran_s, _unique, kind, subject] = parts[..] else { return None };
@@ -357,10 +359,11 @@ fn total_size(entries: &[&LeftoverEntry]) -> u64 {
     entries.iter().map(|entry| entry.leftover.size).fold(0, u64::saturating_add)
 }
 
-/// Returns the bytes to delete from leftovers of `size` bytes.
+/// Returns how many bytes of leftovers to delete, given their total `size`.
 ///
-/// Snapshots need the reserve of the volume to be free, and the node itself a tenth of that.
-/// Leftovers give way only if that frees enough for either.
+/// Snapshots need a minimum of free disk space, the *reserve*, and the node itself needs a tenth of
+/// that. This function aims for the whole reserve, or else for the tenth. If even deleting all
+/// leftovers would reach neither goal, they would be lost for nothing, so the result is 0.
 fn excess_bytes(size: u64, free: u64, capacity: u64) -> u64 {
     let reserve = volume::reserve(capacity);
     for needed in [reserve, reserve / 10] {

@@ -3,9 +3,9 @@
 //! The entry point is the [`Host`], of which each node has one. For a server that already runs on
 //! the node, the host only checks its port. For a hosted API, the host forwards the requests.
 //!
-//! An **instance** is one run of an agent, fenced by its epoch. The host starts and stops
-//! instances, delivers calls, keeps their output, and kills instances that exceed their limits.
-//! Placement and restarts are decided by the node.
+//! An **instance** is one run of an agent. Its *epoch*, a growing number, tells it from other runs.
+//! The host starts and stops instances, delivers calls, keeps their output, and kills instances
+//! that exceed their limits. Placement and restarts are decided by the node.
 //!
 //! # Invariants
 //!
@@ -17,8 +17,8 @@
 //! - **H3 Apart.** An agent that is slow, full or dead delays no call to another agent.
 //! - **H4 No orphans.** Agents die with their node, even if the node is killed.
 //! - **H5 Open under containers.** Stacks (agents from compose files) are exempt from H1 and H4:
-//!   their containers may pass to the next instance. Their data folder stays open until the engine
-//!   has confirmed their end.
+//!   their containers may pass to the next instance. Their data folder stays *open*, which means
+//!   that it counts as still being written, until the engine confirms that the containers ended.
 //!
 //! # Not here
 //!

@@ -126,8 +126,10 @@ impl AgentLogStore {
         logs.rings.keys().cloned().collect()
     }
 
-    /// Returns the complete lines in memory that follow `last`, which is the sequence number and
-    /// the repeat count of a line. That line itself is included if its count has grown since.
+    /// Returns the complete lines in memory that the caller has not seen yet.
+    ///
+    /// `last` is the sequence number and the repeat count of the last line that the caller has. If
+    /// the agent has repeated that line since, it is returned again with the higher count.
     #[must_use]
     pub fn after(&self, name: &Name, last: (u64, u32)) -> Vec<LogLine> {
         self.read_ring(name, |ring| ring.after(last)).unwrap_or_default()

@@ -27,7 +27,8 @@ pub(crate) fn search_path() -> Option<OsString> {
     static PATH: OnceLock<Option<OsString>> = OnceLock::new();
 
     PATH.get_or_init(|| {
-        // An interactive shell would take over the terminal of a node that has one.
+        // Ask only if launchd (process 1) started the node. A node that was started from a terminal
+        // has the user's `PATH` already, and an interactive shell would take over that terminal.
         let has_launchd_path = std::os::unix::process::parent_id() == 1
             && env::var_os("PATH").is_some_and(|path| path == "/usr/bin:/bin:/usr/sbin:/sbin");
         if !has_launchd_path {

@@ -47,9 +47,9 @@ struct CpuReading {
 }
 
 impl CpuReading {
-    /// Shortest span of a rate: about one second, the resolution of the metrics.
+    /// Shortest time over which a rate is computed: about one second, the metrics' resolution.
     const MIN_SPAN: Duration = Duration::from_millis(900);
-    /// Age from which a rate is no longer current: several missed readings of a stack.
+    /// Age at which a rate is discarded. Even a stack has missed several readings by then.
     const MAX_AGE: Duration = Duration::from_secs(30);
 
     /// Returns the next reading with its rate, or this reading if too little time has passed.
@@ -92,7 +92,7 @@ impl InstanceMeter {
             Ok(_) => false,
             Err(LocalCallError::Agent { code, .. }) => !is_callers_mistake(*code),
             Err(LocalCallError::Busy | LocalCallError::Crashed | LocalCallError::TimedOut) => true,
-            // Not attributable to this instance.
+            // These errors say nothing about how well this instance works, so they are not counted.
             Err(
                 LocalCallError::Unknown
                 | LocalCallError::StaleEpoch

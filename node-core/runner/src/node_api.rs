@@ -39,7 +39,8 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// Returns the services of a stack that a person has stopped, on any node.
     fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>>;
 
-    /// Returns the newest snapshot of an agent's data on a reachable member, with its sources.
+    /// Returns the newest snapshot of an agent's data that a reachable member has, and the nodes
+    /// from which it can be fetched.
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>>;
 
     /// Fetches the missing parts of a tree into the content store, from `sources` first.
@@ -61,7 +62,7 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>>;
 }
 
-/// Question of the host to operators and admins, about an agent.
+/// Question about an agent that the host asks the cluster's operators and admins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HostQuestion {
     pub agent: Name,

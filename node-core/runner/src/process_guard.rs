@@ -87,7 +87,7 @@ impl GuardProgram {
     /// Returns the path of the executable as other processes see it, and the arguments that make
     /// it the file proxy for `root`. After an update, the path leads to the new version.
     pub(crate) fn file_proxy(&self, root: &Path) -> (PathBuf, [String; 3]) {
-        // A path below `/proc/self` would mean another file in another process.
+        // The path may be below `/proc/self`, which differs for each process, so resolve it.
         let target = if self.path.starts_with("/proc")
             && let Ok(target) = self.path.read_link()
         {
@@ -161,7 +161,8 @@ mod linux {
         GuardProgram { path, _file: Some(Arc::new(file)) }
     }
 
-    /// Marks this process, and all that it will start, as a program of `node`.
+    /// Marks this process and its future descendants as belonging to the node with the process id
+    /// `node`. The mark lets the guard find daemons that have left the program's process group.
     ///
     /// The mark is stored as the resource limit on file locks, which processes inherit and Linux
     /// has ignored since 2.4.25 (getrlimit(2)). An environment variable would not do, because nginx
@@ -322,9 +323,11 @@ mod unix {
         report_not_started(&error)
     }
 
-    /// Executes the program. A recently written file is busy while another thread of the node is
-    /// between `fork` and `exec`, because that child still holds the file open; retries cover these
-    /// milliseconds.
+    /// Executes the program; returns only on failure.
+    ///
+    /// A file cannot be executed while it is open for writing. If another thread of the node forked
+    /// while the program's file was being written, that child keeps the file open until its own
+    /// `exec`. This lasts only milliseconds, so the attempt is repeated.
     fn exec_program(command: &mut Command) -> io::Error {
         const MAX_ATTEMPTS: u32 = 100;
         const RETRY_INTERVAL: Duration = Duration::from_millis(10);
@@ -411,8 +414,8 @@ mod unix {
         lines: &mpsc::Receiver<String>,
         groups: &Groups,
     ) -> Result<String, RecvTimeoutError> {
-        // Maximum wait before the leases are checked again. Timers do not count the time for which
-        // the machine was suspended.
+        // Timers stand still while the machine sleeps, but leases keep running out. Short waits
+        // ensure that an expired lease is noticed soon after the machine wakes.
         const MAX_WAIT: Duration = Duration::from_millis(250);
 
         let Some(earliest_expiry) = groups.values().flatten().min() else {
@@ -464,10 +467,12 @@ mod unix {
         let head = "Host: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
         let request = format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}");
         engine.write_all(request.as_bytes())?;
+
+        // The first byte of the response shows that the engine is done. The status is ignored.
         engine.read_exact(&mut [0])
     }
 
-    /// Kills process groups of the process `node`, and their daemons.
+    /// Kills process groups and the daemons that have left them. `node` is the node's process id.
     #[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "only Linux has marks"))]
     fn kill(node: u32, groups: &[i32]) {
         for &group in groups {

@@ -13,12 +13,12 @@ use rustix::process::{ioctl_tiocsctty, nice, setsid};
 #[cfg(unix)]
 use crate::cpu_limit;
 
-/// Increment of the nice value for a low priority: the default of `nice(1)`. Such a process gets a
-/// tenth of a CPU for which a normal process competes.
+/// Increment of the nice value for a low priority: the default of `nice(1)`. When such a process
+/// shares a CPU with a normal process, it gets about a tenth of the time.
 #[cfg(unix)]
 const NICE_INCREMENT: i32 = 10;
-/// Value of `oom_score_adj` for a low priority, as if the process used a further half of the memory
-/// (`proc_pid_oom_score_adj(5)`).
+/// Value of `oom_score_adj` for a low priority. When memory runs out, the kernel adds half of all
+/// memory to the process's usage before it picks a victim (`proc_pid_oom_score_adj(5)`).
 #[cfg(target_os = "linux")]
 const OOM_SCORE_ADJUSTMENT: &str = "500";
 

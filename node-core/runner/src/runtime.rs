@@ -11,8 +11,8 @@
 //!
 //! The modules have no import cycle, which `cargo xtask lint tidy` checks. From the bottom:
 //!
-//! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] know no instance.
-//! 2. [`instance`] has the identity, the limits and the orders of one run, and knows no runtime.
+//! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] do not use instances.
+//! 2. [`instance`] has the identity, the limits and the stop requests of one run, for any runtime.
 //! 3. [`mailbox`], [`resources`] and [`supervisor`] serve both programs and containers, and
 //!    [`data`] snapshots and restores their [`folders`].
 //! 4. The runtimes.

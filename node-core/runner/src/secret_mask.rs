@@ -46,8 +46,8 @@ impl SecretMask {
         text
     }
 
-    /// Masks all secrets in an unfinished text, including the first part of a secret at the end of
-    /// the text.
+    /// Masks all secrets in a line that is still being written. If the line ends with the beginning
+    /// of a secret, that is masked too, because the rest of the secret may follow.
     pub(super) fn apply_to_start(&self, text: String) -> String {
         let mut text = self.apply(text);
 
@@ -85,7 +85,7 @@ impl StreamMask {
         Self { replacements: replacements.collect(), rest: Vec::new() }
     }
 
-    /// Creates a mask that replaces each secret by the result of `seal`.
+    /// Creates a mask that replaces each secret by a reversible placeholder from `seal`.
     pub(super) fn sealing(
         mask: &SecretMask,
         seal: impl Fn(&SecretValue) -> io::Result<Vec<u8>>,

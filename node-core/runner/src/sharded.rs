@@ -6,8 +6,8 @@ use std::{collections::HashMap, hash::BuildHasher as _};
 use covey_types::Name;
 use foldhash::fast::RandomState;
 
-/// Map by name. Its hasher is randomly seeded against hash flooding, because other members choose
-/// the keys.
+/// Hash map keyed by name. Names can come from other nodes, so the hasher is randomly seeded to
+/// resist hash flooding.
 pub type NameMap<V> = HashMap<Name, V, RandomState>;
 
 const SHARDS: usize = 64;

@@ -14,11 +14,11 @@ use crate::ids::{Name, NodeId};
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, TS)]
 #[ts(type = "string")]
 pub enum Account {
-    /// Source of all credits; negative by the amount issued.
+    /// Source of all credits. Issuing credits moves them out of here, so its balance is negative.
     Issue,
     /// Deposits forfeited in auctions.
     Fees,
-    /// Credits on hold, until capture or release.
+    /// Credits on hold, until they are paid out or refunded.
     Escrow,
     /// Account of a node's owner.
     Owner(NodeId),
@@ -79,8 +79,8 @@ impl FromStr for Account {
     }
 }
 
-/// Binary encoding of an account, in which the id of an owner takes half the bytes of its text
-/// form.
+/// Mirror of [`Account`] for binary formats. It stores a node id as raw bytes, which takes half the
+/// space of the hexadecimal text.
 #[derive(Serialize, Deserialize)]
 enum Compact {
     Issue,

@@ -77,25 +77,29 @@ pub use unprotected::{UnprotectedPlace, may_hold_data};
 
 use crate::ids::NodeId;
 
-/// Desired state of an agent; separate from the specification, so that a stop does not resend the
-/// files.
+/// Desired state of an agent.
+///
+/// This is kept apart from the specification, which may contain files. Stopping an agent thus does
+/// not send those files to all nodes again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Intent {
     /// `true` if the agent should run.
     pub run: bool,
     /// Incremented to restart a running agent.
     pub generation: u64,
-    /// Number of the most recent generations that were caused by a move rather than by a restart
-    /// command. Exits in the generations before such a move still count towards the restart limit.
+    /// How many of the latest increments of `generation` were moves to another node. A restart
+    /// command resets the count of exits towards the restart limit, but a move must not.
     pub moves: u64,
     /// Preferred node, chosen by a user; used while that node is up.
     pub pin: Option<NodeId>,
-    /// Node whose user started the agent. Any operator can write an intent, so readers replace the
-    /// stored value with the signer of the specification.
+    /// Node whose user started the agent. The stored value cannot be trusted, because any operator
+    /// can write an intent. Readers replace it with the node that signed the specification.
     pub owner: NodeId,
-    /// Data set of the agent; zero for an agent that cannot have a data folder.
+    /// Random id of the agent's data; zero for an agent that cannot have a data folder.
     pub data_set: DataSetId,
-    /// `true` if the owner's node recorded the first files of the data set before it created the agent.
+    /// `true` if the agent was created with existing data, as by an import. Other nodes then wait
+    /// for the owner's node to report that data, instead of starting the agent with an empty
+    /// folder.
     #[serde(default)]
     pub has_first_data: bool,
 }

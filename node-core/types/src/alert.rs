@@ -39,7 +39,7 @@ pub enum AlertRule {
     Cpu,
     /// High memory usage of a machine.
     Memory,
-    /// High usage of the volume of the data folder.
+    /// The disk that holds the node's data folder is filling up.
     Disk,
     /// High share of failed calls of an agent.
     Errors,
@@ -47,7 +47,7 @@ pub enum AlertRule {
     Restarts,
     /// Full mailbox of an agent.
     Mailbox,
-    /// Clock of a node that deviates from those of other members.
+    /// A node's clock deviates from the other members' clocks.
     ClockSkew,
     /// Rule that a user defined in the setting `alerts.rules`.
     Own(ShortName),
@@ -109,8 +109,8 @@ impl AlertRule {
         })
     }
 
-    /// Returns the factor by which a measurement is multiplied to give the integer value of an
-    /// alert. Rules of users store thousandths, because their metrics may be fractions.
+    /// Returns the factor that turns a measurement into the integer that an alert stores.
+    /// User-defined rules store thousandths, because their metrics may be fractions.
     #[must_use]
     pub fn scale_factor(self) -> u16 {
         if matches!(self, Self::Own(_)) { 1_000 } else { 1 }

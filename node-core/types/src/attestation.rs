@@ -1,4 +1,7 @@
-//! Responses signed by the node of an agent, so that another node can report them.
+//! Signed responses of agents.
+//!
+//! The node that runs an agent signs the agent's response. Another node can then pass the response
+//! on, but cannot forge or alter it.
 
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 

@@ -7,8 +7,8 @@ use ts_rs::TS;
 
 use crate::{certificate::Role, ids::NodeId};
 
-/// Members that an owner trusts. Only the owner's choice and the roles that admins grant count, so
-/// no member enters an audience by its own statement.
+/// Members that the owner of a secret or an agent trusts. This depends only on the owner's choice
+/// and on the roles that admins grant, so a member cannot add itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum Audience {
@@ -20,8 +20,8 @@ pub enum Audience {
 }
 
 impl Audience {
-    /// Returns `true` if `node` belongs to the audience of `owner`. `role` is the present role of
-    /// `node`; `None` for a node that is no member.
+    /// Returns `true` if `node` belongs to the audience of `owner`. `role` is the current role of
+    /// `node`, or `None` if it is not a member.
     ///
     /// Observers belong to no audience, and the owner counts only as an operator or admin.
     #[must_use]

@@ -1,7 +1,7 @@
 //! Events: records of what happened, which services subscribe to and users read as the history.
 //!
 //! Each node numbers its own events in a log, and all members store all logs. The *reporting node*
-//! of an event is its [`EventRecord::origin`]. Payloads travel as JSON text, so that a node can
+//! of an event is its [`EventRecord::origin`]. Payloads are sent as JSON text, so that a node can
 //! store and forward the events of later versions without understanding them.
 
 mod agreed;
@@ -133,13 +133,14 @@ pub enum EventKind {
     Drained { moved: u32 },
     /// A user started, paused, resumed or cancelled a rebalancing.
     RebalanceSet { phase: PlanPhase, moves: u32 },
-    /// The reporting node stopped its instance of an agent: the claim of another node won.
+    /// The reporting node stopped its instance of an agent, because another node had claimed the
+    /// same name and won. `lost` and `won` are the metadata of the two claims.
     ClaimLost { name: Name, winner: NodeId, reason: Precedence, lost: Metadata, won: Metadata },
     /// A user set the backend of a namespace.
     NamespaceSet { namespace: String, backend: NameBackend },
     /// A user removed all names and agents of a namespace.
     NamespaceCleaned { namespace: String },
-    /// A node sent a stamp too far ahead: the clock of the node is wrong.
+    /// `node` sent a timestamp that is too far in the future, so its clock is wrong.
     ClockAhead { node: NodeId },
     /// A user or a program published an event.
     Reported(AppEvent),
@@ -233,7 +234,8 @@ pub enum EventKind {
     SessionStarted { session: u64, protocol: String, participants: u32, subject: Excerpt },
     /// A session ended.
     SessionEnded { session: u64, protocol: String, outcome: SessionOutcome, summary: Excerpt },
-    /// A problem has lasted; two concurrent stewards may both record the same episode.
+    /// A problem has lasted long enough to be recorded. `episode` identifies this occurrence,
+    /// because two nodes that both consider themselves responsible may each record it.
     ProblemOpened {
         rule: AlertRule,
         subject: Subject,
@@ -258,11 +260,11 @@ pub enum EventKind {
     /// Runs of a schedule were missed, since no node could start them: `count` runs, the latest of
     /// them planned for `planned`.
     ScheduleMissed { schedule: Name, planned: Wall, count: u32 },
-    /// The reporting node restored the data folder of an agent from a snapshot that `node` took while the program
-    /// ran there: the changes of the last `age_ms` milliseconds are missing.
+    /// The reporting node restored an agent's data folder from a snapshot that `node` took while
+    /// the program was still running. The changes of the last `age_ms` milliseconds are missing.
     DataRestored { name: Name, node: NodeId, age_ms: u64 },
-    /// An agent continues without changes that it had made on the reporting node; they are kept as this
-    /// snapshot until a person decides.
+    /// An agent continues without the changes that it had made on the reporting node. They are kept
+    /// in `snapshot` until a person decides what to do with them.
     DataConflicted { name: Name, snapshot: SnapshotId },
     /// A user froze the placement of agents, or resumed it.
     PlacementFrozen { frozen: bool },
@@ -286,8 +288,9 @@ pub enum EventKind {
     /// An agent that ran on `from` runs on the reporting node, `to`. `downtime_ms` is the time in
     /// which it ran on neither; `None` if the reporting node could not measure that time.
     AgentMoved { name: Name, from: NodeId, to: NodeId, cause: MoveCause, downtime_ms: Option<u64> },
-    /// A call of the assistant `client` on the reporting node ended. `agent` is `None` for a tool
-    /// of Covey, and for a refused call. For a prompt or a resource, `tool` is the method of MCP.
+    /// A call by the AI assistant `client` ended on the reporting node. `agent` is `None` for
+    /// Covey's own tools and for refused calls. For a prompt or a resource, `tool` holds the MCP
+    /// method.
     AssistantCalled { client: Name, agent: Option<Name>, tool: Excerpt, outcome: AssistantOutcome },
     /// A user wrote a new version of the specification of an agent, which takes effect by an update.
     AgentUpdateRequested { name: Name },
@@ -342,8 +345,8 @@ impl EventRecord {
         if let EventKind::Reported(report) = self.payload.base_kind() { Some(report) } else { None }
     }
 
-    /// Returns the correlation id: given by the publisher, or the name of the changed object in the
-    /// cluster state.
+    /// Returns the id that ties related events together. For an application event, the publisher
+    /// chooses it. For a change of the cluster state, it is the changed object's name.
     #[must_use]
     pub fn correlation(&self) -> Option<Cow<'_, str>> {
         if let Some(report) = self.report()
@@ -367,7 +370,7 @@ impl EventRecord {
         Self::BASE_WEIGHT + payload_weight
     }
 
-    /// Approximate maximum size of most events of Covey itself, in bytes.
+    /// Size in bytes that most of Covey's own events stay below.
     const BASE_WEIGHT: usize = 240;
 
     /// Returns `true` if the event is the last of its batch, or belongs to no batch.
@@ -434,7 +437,7 @@ pub enum PlacementReason {
     Relation,
     /// Another version of the specification took effect.
     Update,
-    /// The node of the agent is suspect, and this instance serves beside the one there.
+    /// The agent's node has gone silent, and this extra instance answers requests in the meantime.
     Spare,
     /// The containers of the stack have kept running while this node restarted.
     Attached,

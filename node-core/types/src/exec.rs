@@ -76,8 +76,8 @@ pub enum ExecOutput {
 impl ExecCommand {
     /// Value of `TERM` in a terminal. Every system knows this type, unlike those of newer emulators.
     pub const TERMINAL_TYPE: &str = "xterm-256color";
-    /// Maximum number of bytes in one piece of input or output between two nodes. With its head, a
-    /// piece fits into a message of a tunnel.
+    /// Maximum number of bytes in one chunk of input or output. A chunk and its header must fit
+    /// into one message of the tunnel between two nodes.
     pub const MAX_CHUNK_LEN: usize = 32 << 10;
     /// Command that starts Bash, or else the POSIX shell.
     const SHELL: [&str; 3] = ["sh", "-c", "command -v bash >/dev/null && exec bash; exec sh"];

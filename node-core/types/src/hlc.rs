@@ -100,13 +100,15 @@ struct Anchor {
 }
 
 impl Clock {
-    /// Maximum lead of a stamp over the wall clock at which the two still count as agreeing.
+    /// How far a stamp may be ahead of the wall clock (its *lead*) while the two count as agreeing.
     pub const MAX_AHEAD: Duration = Wall::TOLERANCE;
-    /// Lead beyond which a stamp is rejected. 300 years exceeds the range of a system clock, and is
-    /// close to the most that an epoch can hold.
+    /// Lead beyond which a stamp is rejected. No system clock can be 300 years ahead, and agents'
+    /// epochs, which are derived from stamps, could not hold much more.
     const MAX_PLAUSIBLE_LEAD: Duration = Duration::from_hours(300 * 365 * 24);
-    /// Lead beyond which a stamp is accepted, but moves no clock. It is well below the lead at
-    /// which stamps are rejected, so that no member can push all nodes into issuing such stamps.
+    /// Lead beyond which a stamp is still accepted, but no longer advances this clock.
+    ///
+    /// If we followed every accepted stamp, one member could push all clocks right up to the point
+    /// of rejection, and the nodes would then reject each other's stamps.
     pub const MAX_FOLLOWED_LEAD: Duration = Duration::from_hours(200 * 365 * 24);
     /// Factor by which the clock runs slower than real time while it is ahead of the wall clock.
     const SLOWDOWN_FACTOR: u32 = 16;
@@ -133,7 +135,8 @@ impl Clock {
     }
 
     /// Observes `stamp`, so that later stamps of this clock are greater, up to
-    /// [`Self::MAX_FOLLOWED_LEAD`]. Returns `false` for a stamp that no clock can have issued.
+    /// [`Self::MAX_FOLLOWED_LEAD`]. Returns `false` if the stamp is so far ahead that no real clock
+    /// can have issued it, and it should be rejected.
     #[must_use]
     pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
         let lead = stamp.wall.since(now.wall);

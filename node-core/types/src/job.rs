@@ -18,7 +18,7 @@ use crate::{
     secret::SecretName,
 };
 
-/// Command that runs on a computer that may run programs of the submitter.
+/// Command to run once, on a computer that allows the submitter's programs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default)]
 pub struct JobSpec {
@@ -33,8 +33,8 @@ pub struct JobSpec {
     pub send: Option<ContentId>,
     /// Patterns of the files in the working folder that belong to the result.
     pub fetch: Vec<String>,
-    /// Stored tree with a file named `stdin`, which becomes the standard input; `None` for empty
-    /// input.
+    /// Entry in the content store with a file named `stdin`, which becomes the standard input;
+    /// `None` for empty input.
     pub stdin: Option<ContentId>,
     /// Computer of the job; `None`: the least busy one.
     pub node: Option<NodeId>,
@@ -119,7 +119,7 @@ pub enum JobOutput {
 }
 
 impl JobSpec {
-    /// Variable with the number of the job.
+    /// Environment variable that tells the program its job number.
     pub const VARIABLE: &str = "COVEY_JOB";
     /// Name of the file in [`Self::arguments`].
     pub const ARGUMENTS_FILE: &str = "arguments";
@@ -187,8 +187,9 @@ impl JobSpec {
 }
 
 impl JobResult {
-    /// Maximum size in bytes of output that is part of the result: a quarter of the 32 KiB that the
-    /// result of a task may have, since every node keeps thousands of results.
+    /// Maximum bytes of output that are embedded in the result; longer output is stored as files.
+    /// A task's result may have 32 KiB, but we use only a quarter of that, because every node keeps
+    /// thousands of results.
     pub const MAX_INLINE: u64 = 8 << 10;
 
     /// Returns the approximate size in the [binary] encoding, in bytes.

@@ -23,8 +23,8 @@ pub enum LockKind {
     Semaphore,
     /// Exclusive agent: only the holding node may run the agent. Only nodes acquire and release it.
     Agent,
-    /// All names of a node in namespaces with the backend `consensus`. The key is named after the
-    /// node, and only that node acquires and releases it.
+    /// One lease that covers all the names that a node owns in namespaces with the backend
+    /// `consensus`. The key's name is the node's id, and only that node acquires and releases it.
     Names,
 }
 
@@ -47,7 +47,10 @@ pub struct LockKey {
     pub name: Name,
 }
 
-/// Holder of a lease, waiter, or party of a barrier: a session or an agent on a node.
+/// Identifies who holds a lease, waits for one, or waits at a barrier.
+///
+/// This is either an agent or a *session*, which is a name under which a person or an ordinary
+/// program on the node takes leases.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 pub struct LeaseHolder {
     /// Node of the session or agent.

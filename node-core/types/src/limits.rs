@@ -59,16 +59,16 @@ pub const REPAIR_SIZE: usize = 256 * 1024;
 /// Time after its start during which a node with members places no agents, since they may run
 /// elsewhere. The wait ends early once digests were compared with every member.
 ///
-/// A newly started node knows as little about a member as a node that has not heard from the
-/// member for [`SILENCE_TIMEOUT`].
+/// A node that has just started has not heard from anyone yet. It gives the members as long to show
+/// up as a running node gives a silent member: [`SILENCE_TIMEOUT`].
 pub const SETTLE_TIMEOUT: Duration = SILENCE_TIMEOUT;
 
 /// Maximum time for which a node delays placements while a reachable member has not yet compared
 /// digests with it.
 pub const MAX_SETTLE_TIME: Duration = Duration::from_millis(20_000);
 
-/// Maximum delay of the last records of a node after its graceful leave. Gossip may lose records
-/// about its agents, and the next digest comparisons then deliver them.
+/// Time that a node's last records may take to arrive after it has shut down gracefully. The pushes
+/// about its agents may get lost, so this allows for several rounds of repair.
 pub const SHUTDOWN_GRACE: Duration = Duration::from_millis(5_000);
 
 // The values above depend on each other. A change that breaks a relation fails to compile.

@@ -1,8 +1,8 @@
 //! Model Context Protocol: its revisions, and the metadata of requests.
 //!
-//! Nodes forward messages without parsing them into typed structures, so a later revision needs few
-//! changes. Values that a node does not replace keep their text, and thus the order of their
-//! members.
+//! A *revision* is a version of the protocol, named by its date. Nodes forward messages without
+//! parsing them into typed structures, so supporting a new revision takes few changes. Values that
+//! a node does not replace keep their JSON text, including the order of their keys.
 
 pub mod headers;
 
@@ -11,7 +11,7 @@ use std::{collections::BTreeMap, mem};
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 
-/// Members of a JSON object.
+/// Key-value pairs of a JSON object, which JSON calls *members*. The values are left unparsed.
 pub type Members = BTreeMap<String, Box<RawValue>>;
 
 /// Revisions with sessions, which a client opens by `initialize`; the newest first.
@@ -26,23 +26,23 @@ pub const MAX_PAGES: usize = 100;
 /// Address to which a browser returns after the sign-in to a remote server. The port is the default
 /// of the control interface.
 pub const SIGN_IN_CALLBACK: &str = "http://localhost:4702/oauth/callback";
-/// Field of the answer to a sign-in, with the whole address to which the browser has returned.
+/// Name of the field that completes a sign-in. It holds the full URL to which the browser returned.
 pub const SIGN_IN_FIELD: &str = "address";
 
-/// Member of the parameters with the metadata of a request.
+/// Key under which a request's parameters hold its metadata.
 pub const META: &str = "_meta";
-/// Metadata with the revision of a request.
+/// Metadata key for the request's revision.
 pub const REVISION: &str = "io.modelcontextprotocol/protocolVersion";
-/// Metadata with the capabilities of the client.
+/// Metadata key for the client's capabilities.
 pub const CAPABILITIES: &str = "io.modelcontextprotocol/clientCapabilities";
 
 /// Prefix of the metadata keys of the stateless revision, which must not be sent to a server with
 /// sessions.
 const STATELESS_KEY_PREFIX: &str = "io.modelcontextprotocol/";
-/// Metadata that connects notifications about progress with their request.
+/// Metadata key for the token that ties progress notifications to their request.
 const PROGRESS_TOKEN: &str = "progressToken";
 
-/// Kind of a revision.
+/// Whether a revision of the protocol uses sessions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum McpLifecycle {
     /// One of [`SESSION_REVISIONS`].

@@ -1,7 +1,7 @@
 //! Metadata of names: fields with one or several values.
 //!
-//! The owner of a name attaches metadata to its claim, and the name registry indexes the fields so
-//! that names can be found by them. Claims spread by gossip, so the size of metadata is limited.
+//! A node that registers a name can attach metadata to it, and the name registry indexes the fields
+//! so that names can be found by them. Metadata is gossiped to every node, so its size is limited.
 
 use std::collections::BTreeMap;
 

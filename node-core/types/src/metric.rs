@@ -34,7 +34,7 @@ pub enum MetricUnit {
 pub enum MetricKind {
     /// One value per second.
     Value,
-    /// Quantile of a histogram of response times, in parts of 10,000.
+    /// Quantile of a histogram of response times, in parts of 10,000: 9,500 is the 95th percentile.
     Quantile(u32),
 }
 

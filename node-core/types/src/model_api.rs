@@ -1,7 +1,8 @@
 //! Requests that use a language model, as opposed to those that manage its server or account.
 //!
-//! Paths are compared with lists byte by byte, before any decoding. A path with dot segments,
-//! escapes, doubled slashes or capitals is in no list, however a server would read that path.
+//! The lists below are allowlists, and a path must match byte for byte, before any decoding.
+//! Servers differ in how they read `..`, percent escapes, doubled slashes and capitals. By not
+//! normalizing such paths, we avoid allowing one that a server would take for a management request.
 
 /// Paths of the OpenAI-compatible API and its common extensions at which a POST runs a model.
 pub const INFERENCE_PATHS: [&str; 19] = [
@@ -105,8 +106,8 @@ pub fn runs_model(path: &str) -> bool {
     INFERENCE_PATHS.contains(&path) || OLLAMA_MODEL_PATHS.contains(&path)
 }
 
-/// Returns `true` if a request only uses a model server. `path` is the path as it was sent, without
-/// the query.
+/// Returns `true` if a request merely uses a model server, and does not manage it. `path` is the
+/// path as it was sent, without the query.
 #[must_use]
 pub fn is_use(method: &str, path: &str) -> bool {
     match method {

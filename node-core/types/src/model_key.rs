@@ -19,7 +19,7 @@ pub struct ModelKey {
     pub name: Name,
     /// BLAKE3 hash of the secret.
     pub hash: [u8; 32],
-    /// Account for which the requests count, and by which reservations rank them.
+    /// Account that the key's requests are attributed to. Its reservations decide their priority.
     pub account: Account,
     /// Limit of the key; `None` for no limit.
     pub budget: Option<TokenBudget>,
@@ -44,6 +44,7 @@ impl ModelKeyId {
     /// Returns the id of the key with this hash.
     #[must_use]
     pub fn of(hash: &[u8; 32]) -> Self {
+        // The default is never used, because the hash is longer than an id.
         Self(hash.first_chunk().copied().unwrap_or_default())
     }
 }

@@ -55,7 +55,7 @@ pub struct NodeOffer {
     pub capabilities: Vec<String>,
 }
 
-/// Backend of a namespace.
+/// How the claims in a namespace are stored and shared.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS,
 )]

@@ -37,7 +37,7 @@ pub struct NodeSummary {
     pub addresses: Vec<String>,
     /// Multiaddresses of the lobby, for join requests.
     pub lobby: Vec<String>,
-    /// Start time of this incarnation.
+    /// Time at which the node last started.
     pub started: Wall,
     /// Last sample of the machine's load.
     pub load: MachineLoad,
@@ -134,9 +134,9 @@ pub struct MachineLoad {
 pub struct SensorReadings {
     /// CPU temperature in degrees Celsius.
     pub temperature_c: Option<u32>,
-    /// Size of the volume of the data folder in MiB.
+    /// Size of the disk that holds the node's data folder, in MiB.
     pub disk_mib: Option<u32>,
-    /// Space in use on that volume in MiB.
+    /// Space in use on that disk, in MiB.
     pub disk_used_mib: Option<u32>,
     /// Received plus sent bytes per second.
     pub network_bytes_per_s: Option<u64>,
@@ -165,8 +165,8 @@ impl SensorReadings {
     const MIN_MIB_CHANGE: u64 = 100;
     /// Smallest significant change of the load of a GPU, in percent.
     const MIN_PERCENT_CHANGE: u64 = 5;
-    /// Smallest significant change of a low network rate, in bytes per second. It exceeds the
-    /// traffic of publishing a summary, which therefore does not cause the next publication.
+    /// Smallest significant change of a low network rate, in bytes per second. Publishing a summary
+    /// causes traffic itself. The threshold is above that, or each summary would trigger the next.
     const MIN_RATE_CHANGE: u64 = 16 << 10;
 
     /// Returns `true` if the difference from `published` is large enough to be worth gossip.
@@ -238,16 +238,16 @@ pub struct RequestView {
     pub progress: RequestProgress,
 }
 
-/// Decisions about a join request so far. The second decision admits the node.
+/// Progress of a join request. The node is admitted once the users on both sides have agreed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum RequestProgress {
     /// No user has decided.
     #[default]
     Open,
-    /// The user of the host accepted.
+    /// The user at the admin's computer accepted the request.
     Accepted,
-    /// The user of the joiner confirmed the code.
+    /// The user at the joining computer confirmed the code.
     Confirmed,
 }
 

@@ -19,7 +19,7 @@ use crate::ids::{Name, checked_text};
 #[serde(transparent)]
 pub struct SecretName(Arc<str>);
 
-/// Value of a secret. Debug output omits the text, and the memory is overwritten on release.
+/// Value of a secret. Debug output omits the text, and the memory is overwritten on drop.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SecretValue(Zeroizing<String>);
 

@@ -2,7 +2,7 @@
 //!
 //! When a member falls silent, either that member is gone or this node has lost its own network.
 //! The node tells the two apart by a *witness*: its router, or else the carrier of its link. As
-//! long as the witness is present, the fault is taken to lie with the member.
+//! long as the router replies or the link is up, the fault is taken to lie with the member.
 
 use std::net::Ipv4Addr;
 

@@ -1,7 +1,9 @@
-//! Access to the files of a folder through a handle that no path can leave (O4).
+//! Access to the files of a folder, through a handle that keeps every path inside that folder.
 //!
-//! The program that owns a folder can replace any subfolder by a link at any moment, also between a
-//! check and a use. Paths are therefore resolved below the open folder, and never from the root.
+//! The program that owns a folder can replace any subfolder with a symbolic link at any moment,
+//! even between our check of a path and our use of it. An absolute path could then lead anywhere on
+//! the computer. So we open the folder once, and resolve all paths relative to that handle
+//! (invariant O4 in the crate docs).
 
 use std::{
     fs::File,
@@ -25,13 +27,14 @@ pub(crate) struct FolderHandle {
     path: PathBuf,
 }
 
-/// Name in an open folder, at which a file, folder or link may exist.
+/// Location of one directory entry: an open parent folder and a name, like the arguments of
+/// `openat`. The entry need not exist yet. This type is unrelated to `OutsidePlace`.
 #[derive(Debug)]
 pub(crate) struct Place {
     pub(crate) parent: Arc<Dir>,
     /// Single component; `.` for the folder itself.
     pub(crate) name: PathBuf,
-    /// Whole path, for messages and for the free space of its volume.
+    /// Full path. It is used in messages, and to look up the free space on the volume.
     pub(crate) path: PathBuf,
 }
 
@@ -53,12 +56,13 @@ impl FolderHandle {
         &self.path
     }
 
-    /// Returns the place of the folder itself.
+    /// Returns the location of the folder itself.
     pub(crate) fn root(&self) -> Place {
         Place { parent: Arc::clone(&self.dir), name: ".".into(), path: self.path.clone() }
     }
 
-    /// Returns the place of a path. Fails with `NotFound` if a link on the way leads outside.
+    /// Opens the parent folder of `path`, and returns the entry's location. Fails with `NotFound`
+    /// if a link on the way leads out of this folder.
     pub(crate) fn place(&self, path: &TreePath) -> io::Result<Place> {
         let relative = path.to_path();
         let Some(name) = relative.file_name() else { return Ok(self.root()) };
@@ -129,8 +133,10 @@ impl Place {
             .map_err(|error| self.detect_collision(error))
     }
 
-    /// Converts `AlreadyExists` to `InvalidFilename` if the folder lists no entry of exactly this
-    /// name. The file system then equates it with another name, as Windows does `A` with `a`.
+    /// Explains an `AlreadyExists` error that was caused by a similar name.
+    ///
+    /// On Windows, for example, creating `A` fails if `a` exists. We recognize this case because
+    /// the folder lists no entry with exactly our name, and return `InvalidFilename` instead.
     pub(crate) fn detect_collision(&self, error: io::Error) -> io::Error {
         if error.kind() != ErrorKind::AlreadyExists {
             return error;
@@ -168,8 +174,11 @@ impl Place {
         self.parent.remove_dir(&self.name)
     }
 
-    /// Returns a path for system calls that accept no handle; they must not follow a link at its
-    /// end. On Linux it leads through the open parent, and is valid as long as this place exists.
+    /// Returns a path for system calls that do not accept a folder handle. The call must not follow
+    /// a link in the last component (use `lchown`, not `chown`).
+    ///
+    /// On Linux, the path goes through the parent's file descriptor, so that swapping a folder for
+    /// a link cannot redirect it. It is valid only as long as `self` exists.
     pub(crate) fn pinned_path(&self) -> PathBuf {
         #[cfg(target_os = "linux")]
         {

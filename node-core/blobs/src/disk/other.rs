@@ -29,7 +29,7 @@ pub(super) fn modified(metadata: &Metadata) -> i64 {
     i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX)
 }
 
-/// Returns `None`. Without inodes there are no stamps, so each scan reads all files.
+/// Returns `None`. Without inodes, a scan cannot tell which files are unchanged, and reads all.
 pub(super) fn inode(_: &Metadata) -> Option<Inode> {
     None
 }

@@ -1,7 +1,8 @@
 //! File operations on Unix: owners, modes, times, links and extended attributes.
 //!
-//! Most functions take a `Place`, which is a name in a folder that is already open. A program that
-//! replaces a subfolder by a link thus cannot redirect them (O4).
+//! Most functions take a `Place`, which is a name in a folder that is already open. A program
+//! therefore cannot redirect them to other files by replacing a subfolder with a symbolic link
+//! (invariant O4 in the crate docs).
 
 use std::{
     fs::File,
@@ -24,7 +25,7 @@ use crate::{
 
 /// Nanoseconds per second.
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
-/// Limit of Linux on the length of an extended attribute, and of the list of their names, in bytes.
+/// Linux's size limit in bytes, both for an extended attribute and for the list of attribute names.
 const MAX_ATTRIBUTE_LEN: usize = 64 << 10;
 /// Name of the `SELinux` label. It is not stored, because the policy of each computer assigns it.
 const SELINUX_LABEL: &[u8] = b"security.selinux";
@@ -39,7 +40,7 @@ pub(super) fn modified(metadata: &Metadata) -> i64 {
     metadata.mtime().saturating_mul(NANOS_PER_SECOND).saturating_add(metadata.mtime_nsec())
 }
 
-/// Returns the identity, the time of change and the owner of a file.
+/// Returns a file's id, change time (`ctime`), number of hard links and owner.
 pub(super) fn inode(metadata: &Metadata) -> Option<Inode> {
     Some(Inode {
         id: FileId { device: metadata.dev(), number: metadata.ino() },
@@ -62,8 +63,8 @@ pub(crate) fn is_socket(place: &Place) -> bool {
     place.parent.symlink_metadata(&place.name).is_ok_and(|file| file.file_type().is_socket())
 }
 
-/// Opens a regular file for reading. Fails with `NotFound` if a link, a pipe or a folder has taken
-/// its place.
+/// Opens a regular file for reading. Fails with `NotFound` if it was replaced with a link, a pipe
+/// or a folder.
 pub(crate) fn open_file(place: &Place) -> io::Result<File> {
     // Without `NONBLOCK`, opening a pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
@@ -88,7 +89,7 @@ pub(crate) fn link(target: &Bytes, place: &Place) -> io::Result<()> {
         .map_err(|error| place.detect_collision(error))
 }
 
-/// Returns the extended attributes of a file or folder, in the order of their names.
+/// Returns the extended attributes of a file or folder as (name, value) pairs, sorted by name.
 pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
     // Most files have no attributes, and need none of the large buffers below.
     if matches!(rustix::fs::llistxattr_query(path), Ok(0) | Err(Errno::NOTSUP)) {
@@ -119,8 +120,10 @@ pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>
     Ok(attributes)
 }
 
-/// Sets the owner and the extended attributes, where they differ; [`set_mode_and_time`] has to
-/// follow. Only a node that runs as `root` gives files to other owners.
+/// Sets the owner and the extended attributes, where they differ. Changing the owner works only if
+/// the node runs as `root`.
+///
+/// Both steps may alter the file's mode, so call [`set_mode_and_time`] afterwards.
 pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> io::Result<()> {
     use ErrorKind::{InvalidInput, PermissionDenied};
 
@@ -165,8 +168,8 @@ fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
         }
     }
 
-    // In reverse order of the names, the access control list, which may take write access away
-    // again, is set after the user attributes.
+    // Setting the access control list (`system.*`) may take our write access away again. Going
+    // through the sorted names backwards sets the `user.*` attributes before that happens.
     for (name, value) in desired.iter().rev() {
         let result = rustix::fs::lsetxattr(path, &*name.0, &value.0, XattrFlags::empty());
         tolerate_refusal(name, result)?;
@@ -187,7 +190,8 @@ fn tolerate_refusal(name: &Bytes, result: Result<(), Errno>) -> Result<(), Errno
     }
 }
 
-/// Sets the access rights and the time of a file or folder, where they differ.
+/// Sets the mode and the modification time of a file or folder, where they differ. If `modified` is
+/// `None`, the time is left alone.
 pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>) -> io::Result<()> {
     let stat = place.stat()?;
     if stat.mode != mode {

@@ -26,7 +26,8 @@ use rustix::{
     },
 };
 
-/// Name of the socket; no agent has a name that begins with a dot.
+/// File name of the socket. It cannot collide with an agent's folder, because agent names never
+/// begin with a dot.
 const SOCKET: &str = ".proxy";
 /// Timeout of a response. Listing or changing a million files on a slow disk takes minutes.
 const RESPONSE_TIMEOUT: Duration = Duration::from_mins(30);
@@ -116,7 +117,8 @@ impl ChannelListener {
     }
 }
 
-/// Returns the path of the socket by way of its open folder, because an address has only 107 bytes.
+/// Returns a short path to the socket in `folder`. A socket address is limited to 107 bytes, which
+/// the real path might exceed, so this one goes through the folder's file descriptor.
 fn address(folder: &File) -> String {
     format!("/proc/self/fd/{}/{SOCKET}", folder.as_raw_fd())
 }

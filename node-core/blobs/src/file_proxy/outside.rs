@@ -3,9 +3,10 @@
 //! These are paths that a user asks about, and *places*: folders or files elsewhere on the computer
 //! that were granted to an agent, and count as parts of its data folder.
 //!
-//! Each operation starts at `/` as the node has opened it. A node that does not run as `root` sends
-//! this open folder to its proxy. The proxy thus sees the disks that the node sees at this moment,
-//! and keeps none of them busy.
+//! A node that does not run as `root` may lack the rights to these files, and asks its file proxy
+//! to do the work. The proxy runs in a container, so the node attaches its own file descriptor for
+//! `/` to each request. That way the proxy sees exactly the disks that the node sees, and needs no
+//! mounts of its own that would keep a disk busy.
 
 #[cfg(unix)]
 mod access;
@@ -51,7 +52,7 @@ pub(crate) enum OutsideRequest {
     InPlace(Box<OutsidePlace>, PlaceOperation),
 }
 
-/// Operation on a place. Paths are relative to the root of the tree, not to the place.
+/// Operation on a place. Paths are relative to the agent's data folder, not to the place.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum PlaceOperation {
     Walk { exclude: Vec<String> },
@@ -66,19 +67,22 @@ pub(crate) enum PlaceOperation {
 pub(crate) enum EntryChange {
     /// Deletes the entry. A folder stays unless it is empty.
     Remove(SavedState),
-    /// Opens a file for writing; returns none if it has to be replaced.
+    /// Opens a file to overwrite parts of it. If no file comes back, it has to be replaced instead.
     Patch(SavedState),
     CreateFile,
     CreateFolder,
+    /// Creates a symbolic link with this target.
     CreateLink(Bytes),
+    /// Creates a hard link to the file at this path.
     CreateHardLink(TreePath),
     SetAttributes(Attributes),
-    /// Sets the attributes of a folder. Refuses a file, because the mode of a folder could turn the
-    /// file into a setuid program.
+    /// Like `SetAttributes`, but fails if the entry is a file. A folder's mode may include the
+    /// setuid bit, which would turn a file swapped in for the folder into a privileged program.
     SetFolderAttributes(Attributes),
 }
 
-/// State of an entry in the last snapshot. An entry in another state has unsaved changes.
+/// State that an entry had in the last snapshot. If the disk shows anything else, the entry has
+/// unsaved changes, and must not be deleted or overwritten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum SavedState {
     Folder,
@@ -130,7 +134,8 @@ impl OutsideFiles {
         Ok(bytes)
     }
 
-    /// Overwrites a file, which keeps its inode, or creates one for the owner of its folder.
+    /// Overwrites a file without replacing its inode. A missing file is created, and gets the same
+    /// owner as its folder.
     ///
     /// # Errors
     ///
@@ -153,7 +158,8 @@ impl OutsideFiles {
         self.call(OutsideRequest::CreateFolder(path.into())).map(drop)
     }
 
-    /// Checks that no process has a file of `place` open for writing. Only Linux shows that.
+    /// Checks that no process has a file of `place` open for writing. This needs Linux's `/proc`,
+    /// so it finds nothing on other systems.
     ///
     /// # Errors
     ///

@@ -1,8 +1,8 @@
 //! Server side of the file proxy, which runs in the privileged process.
 //!
 //! The first connection is the *lifeline*: it carries no requests, and the proxy ends when it
-//! closes. Every later connection is served by its own thread. As in the node, no path of a request
-//! can leave its folder (O4).
+//! closes. Every later connection is served by its own thread. Each request names a folder, and its
+//! paths are resolved so that no link can lead out of that folder (invariant O4 in the crate docs).
 
 use std::{
     fs::File,
@@ -130,7 +130,8 @@ fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {
     Err(ContentError::Path { path: folder.display().to_string() })
 }
 
-/// Changes the owner of a file, and keeps its setuid and setgid bits, which the change clears.
+/// Changes the owner of a file. `chown` clears the setuid and setgid bits, so the mode is set again
+/// afterwards.
 fn set_owner(place: &Place, owner: FileOwner) -> Result<(), ContentError> {
     let stat = place.stat()?;
     if stat.inode.is_some_and(|inode| inode.owner == owner) {

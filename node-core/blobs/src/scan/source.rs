@@ -27,13 +27,13 @@ pub struct ScanSource<'a> {
     pub folder: &'a Path,
     /// Glob patterns of the paths in the tree that are left out, such as `cache/**`.
     pub exclude: &'a [String],
-    /// Proxy whose rights the scan uses.
+    /// Privileged helper process that opens the files, if the node's user may not.
     pub proxy: Option<&'a FileProxy>,
-    /// Places that hide whatever `folder` has at their paths. The parents of these paths must exist
-    /// in `folder`.
+    /// Places to include. Like a mount, each hides whatever `folder` has at its path (its `key`).
+    /// The parent of that path must exist in `folder`.
     pub places: &'a [OutsidePlace],
-    /// File that keeps the stamps of unchanged files across restarts. Scans with the same file
-    /// share these stamps, whatever their folder.
+    /// File that saves the stamps (hashes of metadata) by which a scan recognizes unchanged files,
+    /// so that they survive a restart. Scans with the same file share them, whatever their folder.
     pub stamp_file: Option<&'a Path>,
     pub progress: Option<&'a Arc<CopyProgress>>,
 }
@@ -140,7 +140,8 @@ impl ScannedPlaces {
         Ok(Some(Self { files, places: source.places.to_vec() }))
     }
 
-    /// Opens a file; `None` if it is in no place.
+    /// Opens a file that lies in one of the places. Returns `None` for any other file, which the
+    /// caller then opens in the folder itself.
     pub(super) fn open(&self, file: &DiskEntry) -> Option<io::Result<OpenEntry>> {
         let place = self.places.iter().find(|place| place.key.contains(&file.path))?;
 

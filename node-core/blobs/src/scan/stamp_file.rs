@@ -20,17 +20,18 @@ use crate::{
     record::{FolderRecord, RecordedLeaf},
 };
 
-/// Age from which any new stamp renews the copy. Renewals are rare, because the copy takes several
-/// megabytes for 100,000 files.
+/// Age after which the copy is rewritten as soon as any file gets a new stamp. Rewrites should be
+/// rare, because the copy takes several megabytes for 100,000 files.
 const MAX_AGE: Duration = Duration::from_hours(1);
-/// Size of newly stamped files that renews the copy at once: some seconds of reading.
+/// Limit above which even a recent copy is rewritten: the total size of the files that one scan has
+/// newly stamped. Reading that much again after a restart would take a few seconds.
 const MAX_UNSAVED_BYTES: u64 = 256 << 20;
 
 /// File that contains a checksum, followed by the leaves of a record.
 #[derive(Debug)]
 pub(super) struct StampFile {
     path: PathBuf,
-    /// Identity of the folder of the file, under which the store caches the record.
+    /// Device and inode of the stamp file's folder. This is the record's key in the store's cache.
     folder: Option<FileId>,
 }
 
@@ -57,8 +58,8 @@ impl StampFile {
         Some(Arc::new(FolderRecord { folder: self.folder, is_written: false, leaves }))
     }
 
-    /// Caches the record of a scan that gave new stamps to `stamped_bytes` of files, and renews the
-    /// copy on the disk if that is due.
+    /// Caches a scan's record in memory, and rewrites the copy on the disk if that is due.
+    /// `stamped_bytes` is the total size of the files that got a new stamp.
     pub(super) fn remember(
         &self,
         store: &ContentStore,

@@ -16,11 +16,13 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
             let url = web_address(client, name).await?;
             (url.clone(), url)
         }
-        // The browser gets the login address of the panel, which is not printed.
+        // The panel's address contains the access token. Other users can read the browser's command
+        // line, so the browser gets a one-time login address instead.
         None => (client.panel_url().await?, client.login_url().await?),
     };
 
-    // A desktop launcher sends the output to the system journal, which must not get the token.
+    // Print the token only to a terminal. If a desktop launcher runs this command, the output ends
+    // up in the system journal.
     let shown_url = match url.split_once("/#") {
         Some((address, _token)) if !io::stdout().is_terminal() => address,
         _ => url.as_str(),
@@ -33,7 +35,8 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         "run `covey open` in a terminal for an address that signs you in"
     };
 
-    // The browser would run as root, on an address that the user of the node has chosen.
+    // Under `sudo`, the browser would run as root, and open an address that the node's unprivileged
+    // user controls.
     if std::env::var_os("SUDO_USER").is_some() {
         out.note(&format!("no browser is opened under `sudo`; {advice}"));
     } else if let Err(error) = desktop::open(&browser_url) {

@@ -33,12 +33,12 @@ struct AgentDetails<'a> {
     lease: Option<AgentLeaseView>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     services: Vec<ServiceView>,
-    /// `None` unless the agent has containers, and the protection of their mounts is known.
+    /// `None` if the agent has no containers, or if its mounts could not be fetched.
     #[serde(skip_serializing_if = "Option::is_none")]
     mounts: Option<Vec<MountView>>,
 }
 
-/// Prints an agent, or a service with all its replicas, and returns them.
+/// Prints an agent, or all its replicas, and returns them.
 pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Vec<AgentView>> {
     let agents = instances(client, name).await?;
     let Some(first) = agents.first() else {
@@ -173,6 +173,7 @@ fn shell_join(words: &[String]) -> String {
     shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default()
 }
 
+/// Describes the lease that lets an exclusive agent run on one node at a time.
 fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
     let holder = names.of(lease.node);
     let duration = text::span(Duration::from_millis(lease.lease_ms));

@@ -137,6 +137,7 @@ fn symbol(cell: AvailabilityTotals) -> char {
 }
 
 fn percent(totals: AvailabilityTotals) -> String {
+    // A basis point is a hundredth of a percent.
     match totals.basis_points() {
         None => "-".to_owned(),
         Some(10_000) => "100%".to_owned(),

@@ -1,4 +1,4 @@
-//! Mounts of stacks: their classes in a plan, their protection, and `covey data mounts`.
+//! Implements `covey data mounts`, and formats a stack's mounts for other commands.
 //!
 //! Each folder or volume that a stack mounts has a *class*. Only the class `data` gets snapshots
 //! and a copy on a second computer, so these tables show people which files they have to back up
@@ -17,7 +17,7 @@ use crate::{
     text,
 };
 
-/// Changes a class if one is chosen, and lists the mounts of a stack.
+/// Lists a stack's mounts. If `choice` has a mount's source and a class, sets that class first.
 pub(crate) async fn run(
     client: &Client,
     out: &Out,
@@ -36,7 +36,7 @@ pub(crate) async fn run(
     Ok(())
 }
 
-/// Describes the mounts of a planned stack; `None` if it has none.
+/// Describes the mounts of a stack that is about to be imported; `None` if it has none.
 pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
     if agent.mounts.is_empty() {
         return None;
@@ -74,7 +74,8 @@ fn plan_row(mount: &PlannedMount) -> Vec<String> {
     ]
 }
 
-/// Describes the protection of mounts; `None` if there are none.
+/// Shows for each mount whether it has snapshots, a second copy and an export. Returns `None` if
+/// there are no mounts.
 pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
     if mounts.is_empty() {
         return None;
@@ -87,7 +88,7 @@ pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
 }
 
 fn protection_row(mount: &MountView, now: Wall) -> Vec<String> {
-    // A protection that is absent will come for data, but never for the other classes.
+    // Text for a missing snapshot or copy. A data mount will get them later; other mounts never do.
     let absent = match mount.class {
         MountClass::Data => "not yet",
         MountClass::NetworkShare | MountClass::StaysHere => "no",

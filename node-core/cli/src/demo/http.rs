@@ -8,8 +8,10 @@ use hyper::{StatusCode, client::conn::http1, upgrade};
 use hyper_util::rt::TokioIo;
 use tokio::{io::copy_bidirectional, net::TcpStream};
 
-/// Sends `request` unchanged to a port on loopback. If the response begins a WebSocket, connects it
-/// to the client of the request. The connection lasts at most as long as `connections`.
+/// Sends `request` unchanged to a port on loopback.
+///
+/// If the response opens a WebSocket, bytes are then relayed between that port and the client who
+/// made the request. The work runs as tasks in `connections`, and ends when that set is dropped.
 pub(super) async fn send(
     port: u16,
     mut request: Request,
@@ -25,7 +27,8 @@ pub(super) async fn send(
         let _ = connection.with_upgrades().await;
     });
 
-    // Sending consumes the request, so its upgrade is taken before it is known to be needed.
+    // Only the response tells whether this is a WebSocket. Sending consumes the request, so we take
+    // the handle to the client's connection now, just in case.
     let client_upgrade = upgrade::on(&mut request);
     let mut response = sender.send_request(request).await.map_err(io::Error::other)?;
 

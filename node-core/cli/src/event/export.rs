@@ -55,7 +55,8 @@ fn row(event: &EventRecord) -> String {
     let payload = covey_node::control::to_json(&event.payload);
     let kind = payload.get("kind").and_then(serde_json::Value::as_str);
 
-    // Only the events of applications have these fields.
+    // A report is an event that an application appended. Covey's own events leave these cells
+    // empty.
     let report = event.report();
     let report_type = report.map(|report| report.kind.as_str());
     let correlation = report.and_then(|report| report.correlation.as_deref());

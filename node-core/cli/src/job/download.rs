@@ -8,7 +8,10 @@ use tokio::task::spawn_blocking;
 
 use crate::{CliError, CliResult, client::Client};
 
-/// Writes the fetched files of a job. No file is replaced before all have arrived.
+/// Downloads the files that a job has produced for `--fetch`, into the folders that `patterns`
+/// name.
+///
+/// The files first arrive in a temporary folder, so that an interrupted download replaces nothing.
 ///
 /// # Errors
 ///

@@ -1,6 +1,6 @@
 //! WebSocket connection over which `covey run` and `covey map` talk to the node.
 //!
-//! Requests and replies travel as JSON in text messages, and the output of jobs in binary messages.
+//! Requests and replies are JSON in text messages. The output of jobs comes in binary messages.
 
 use std::{
     collections::VecDeque,
@@ -19,11 +19,11 @@ use crate::{CliError, CliResult, client::Client, out::Out};
 #[derive(Debug)]
 pub(super) struct JobSocket {
     stream: WebSocketStream<TcpStream>,
-    /// Replies that arrived while output was printed.
+    /// Replies that arrived during `print`, kept for `next` to return.
     backlog: VecDeque<JobReply>,
 }
 
-/// Message of the node.
+/// Message from the node.
 #[derive(Debug)]
 enum JobMessage {
     Reply(JobReply),
@@ -43,7 +43,7 @@ impl JobSocket {
         self.stream.send(message).await.map_err(|_| CliError::Lost)
     }
 
-    /// Returns the next reply, and [`JobReply::Error`] as an error. Cancel safe.
+    /// Returns the next reply; a [`JobReply::Error`] becomes `Err`. This is cancel safe.
     pub(super) async fn next(&mut self) -> CliResult<JobReply> {
         if let Some(reply) = self.backlog.pop_front() {
             return Ok(reply);
@@ -82,7 +82,7 @@ impl JobSocket {
 
     /// Prints the output of a job. With `follows`, the output continues until the job has ended.
     pub(super) async fn print(&mut self, out: &Out, job: u64, follows: bool) -> CliResult<()> {
-        // A file or a pipe may get a dump or an archive, in which no byte may change.
+        // Redirected output may be binary, such as a database dump, so ask for the exact bytes.
         let is_exact = !io::stdout().is_terminal();
         self.send(&JobRequest::Read { job, follows, is_exact }).await?;
 

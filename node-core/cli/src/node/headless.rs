@@ -15,9 +15,11 @@ use covey_node::{
 
 use crate::{CliError, CliResult, args::NodeArgs, out::Out};
 
-/// Environment variable with the join key; an argument would appear in process lists.
+/// Environment variable with the join key, a reusable invite to a cluster. The key is secret, and a
+/// command-line argument would appear in process lists.
 const JOIN_KEY_VARIABLE: &str = "COVEY_JOIN_KEY";
-/// Signal that announces a restart. The units for systemd send it in place of SIGTERM.
+/// Signal that stops the node and tells it that it will be back shortly. Covey's systemd units send
+/// it instead of SIGTERM for `systemctl restart`.
 const RESTART_SIGNAL: &str = "SIGUSR1";
 
 /// Runs a node until a signal, a stop request or a fatal error.
@@ -49,7 +51,8 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
         () = control.stop_requested() => Ok("user"),
         signal = termination_signal() => Ok(signal),
         cause = handle.stopped() => {
-            // A shutdown of the computer also asks the node to stop, which is not a failure.
+            // The node has stopped by itself. If it was asked to, as when the computer shuts down,
+            // that is no failure. The reason can stay empty, because nothing is left to stop.
             if matches!(*cause, StopCause::Asked { .. }) {
                 Ok("")
             } else {
@@ -79,6 +82,8 @@ fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> 
         options.name = Some(name);
     }
 
+    // The lobby is the network for pairing, which is open to the LAN. The fabric is for members
+    // only.
     if let Some(port) = args.lobby_port {
         options.lobby_port = port;
     }
@@ -137,7 +142,7 @@ fn join_key(args: &NodeArgs) -> CliResult<Option<InviteLink>> {
     Ok(Some(key))
 }
 
-/// Waits for Ctrl-C, SIGTERM or [`RESTART_SIGNAL`].
+/// Waits for Ctrl-C, SIGTERM or [`RESTART_SIGNAL`], and returns the name of the signal.
 #[cfg(unix)]
 pub(crate) async fn termination_signal() -> &'static str {
     use tokio::signal::unix::{SignalKind, signal};

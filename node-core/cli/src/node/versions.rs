@@ -8,7 +8,8 @@ pub(super) fn behind_line(nodes: &[NodeView]) -> Option<String> {
     describe_behind(&members)
 }
 
-/// Builds that line from pairs of a member's name and version. An unknown version is empty.
+/// Does the work of `behind_line` on `(name, version)` pairs. A member whose version is unknown has
+/// an empty string, and is not listed.
 fn describe_behind(members: &[(&str, &str)]) -> Option<String> {
     let (_, newest) = members.iter().max_by_key(|(_, version)| numbers(version))?;
     let behind: Vec<String> = members

@@ -139,7 +139,8 @@ impl Breaker {
         now: Instant,
         rule: &BreakerRule,
     ) -> Result<(CallPass, Option<BreakerChange>), OpenPeriod> {
-        // The breaker may have been disabled while it was open.
+        // A threshold of zero disables the breaker. It may have been set while the breaker was
+        // open.
         if rule.failures == 0 {
             self.state = State::Closed;
         }
@@ -266,7 +267,8 @@ impl Breaker {
                 let until = until.max(now + remote_recovery_time(lasts_ms));
                 self.state = State::Open(OpenPeriod { by, since, until });
             }
-            // Two nodes may probe concurrently before either receives the other's message.
+            // We keep our state. If we are half-open, both nodes began to probe before either heard
+            // from the other, which is harmless.
             (BreakerChange::Probing { .. }, State::Closed | State::HalfOpen { .. }) => {}
         }
     }
@@ -317,7 +319,8 @@ impl Breaker {
 /// probes first.
 const REMOTE_RECOVERY_FACTOR: f64 = 1.5;
 
-/// Maximum time for which another node can keep this breaker open.
+/// Upper bound on the recovery time that we accept from another node. A breaker that has not
+/// closed this long after its recovery time also counts as idle.
 const MAX_RECOVERY: Duration = Duration::from_hours(1);
 
 /// Returns the time for which this breaker stays open if another node reports `lasts_ms`.

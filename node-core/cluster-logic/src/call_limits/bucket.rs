@@ -19,10 +19,10 @@ pub struct Quota {
     pub burst: u32,
 }
 
-/// Token bucket, stored as the time at which it will be full (virtual scheduling of ITU-T I.371,
-/// known as GCRA), so refills need no work.
+/// Token bucket. Instead of a token count it stores the time at which it will be full again, so it
+/// refills without being updated. This is GCRA, the virtual scheduling algorithm of ITU-T I.371.
 ///
-/// Times are nanoseconds of any single clock.
+/// Times are in nanoseconds. Any clock will do, as long as all calls use the same one.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Bucket {
     full_at: u64,

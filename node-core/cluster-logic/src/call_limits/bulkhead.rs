@@ -24,7 +24,7 @@ pub struct Bulkhead<W> {
     next_ticket: u64,
 }
 
-/// Position in the queue.
+/// Identifies a queued call, so that it can be cancelled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QueueTicket(u64);
 
@@ -37,7 +37,7 @@ pub enum BulkheadEntry {
     Waits(QueueTicket),
 }
 
-/// Error for a call beyond both limits.
+/// Error for a call that can neither run nor wait, because all slots and the queue are full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BulkheadFull {
     pub running: u32,
@@ -63,7 +63,8 @@ impl<W> Bulkhead<W> {
     ) -> Result<BulkheadEntry, BulkheadFull> {
         let (running, queued) = self.counts();
 
-        // A new call must not overtake queued calls, even if a slot is free (Q4).
+        // Calls run in the order of their arrival, so a new call must not overtake queued calls
+        // even if a slot is free (invariant Q4 in `call_limits`).
         if queued == 0 && running < rule.concurrency {
             self.running += 1;
             return Ok(BulkheadEntry::Runs);
@@ -89,7 +90,7 @@ impl<W> Bulkhead<W> {
         self.running = self.running.saturating_sub(1);
     }
 
-    /// Starts the next queued call if the limit allows.
+    /// Gives a free slot to the next queued call, and returns the handle with which to wake it.
     pub fn advance(&mut self, rule: &BulkheadRule) -> Option<W> {
         if self.running >= rule.concurrency {
             return None;

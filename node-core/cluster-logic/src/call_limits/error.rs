@@ -45,16 +45,16 @@ pub enum GuardError {
     },
 }
 
-/// Resource that a rate limit lacks.
+/// Reason why a rate limit refused a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 #[ts(rename = "RateShortage")]
 pub enum Shortage {
-    /// Tokens: the rate is used up.
+    /// The rate is used up.
     Rate,
-    /// Majority: no quorum can grant tokens.
+    /// The rate is cluster-wide, and no majority of the voters is reachable to grant tokens.
     Majority,
-    /// Memory: too many callers are tracked.
+    /// The limiter already tracks as many callers as it can.
     Room,
 }
 
@@ -63,7 +63,6 @@ pub enum Shortage {
 pub struct RateLimited {
     /// Time until the next attempt.
     pub retry: std::time::Duration,
-    /// Missing resource.
     pub shortage: Shortage,
 }
 

@@ -16,9 +16,9 @@ use crate::call_limits::{Bucket, Quota};
 
 /// Token buckets of all cluster-wide rates.
 ///
-/// Log entries carry the time of the leader ([`Quotas::clock`]). A new leader continues from the
-/// clock of its predecessor, never faster than real time. Therefore the tokens granted in any
-/// period stay within the rate.
+/// The buckets refill by the *Raft clock*, the time that the leader writes into each log entry
+/// ([`Quotas::clock`]). A new leader continues where the previous leader's clock left off, and the
+/// clock never runs faster than real time. A change of leader therefore creates no extra tokens.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quotas {
     /// Latest Raft clock, in nanoseconds.
@@ -52,7 +52,7 @@ pub struct QuotaState {
 /// Request for tokens of a cluster rate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct QuotaRequest {
-    /// Key of the rate, with the caller.
+    /// Bucket to draw from; see [`rate_key`].
     pub key: String,
     /// Rate limit.
     pub quota: Quota,
@@ -96,7 +96,7 @@ impl Quotas {
     /// Number of recent resets kept for nodes that lag behind.
     pub const MAX_RESETS: usize = 100;
 
-    /// Grants tokens.
+    /// Grants as many of the requested tokens as are available, which may be none.
     ///
     /// # Errors
     ///
@@ -146,6 +146,7 @@ impl Quotas {
             return Err(QuotaError::Long { capacity: Self::MAX_KEY_BYTES });
         }
 
+        // Removing a bucket refills it, because a missing bucket counts as full.
         match &reset.actor {
             Some(_) => {
                 self.buckets.remove(&reset.key());
@@ -180,7 +181,8 @@ impl Quotas {
     }
 }
 
-/// Returns the replicated key of a rate, for one caller or for all.
+/// Returns the key of the bucket that `actor` uses for `operation`. With `None`, it is the bucket
+/// that all callers share.
 #[must_use]
 pub fn rate_key(operation: &str, actor: Option<&Name>) -> String {
     format!("{operation} {}", actor.map_or("*", Name::as_str))

@@ -13,12 +13,12 @@ use crate::call_limits::Quota;
 /// Rate limit for an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RateRule {
-    /// Operation: a command, or `agent.call:` followed by an agent, a colon and a method. A
-    /// trailing star matches any suffix.
+    /// Operation to limit: a command such as `variable.set`, or `agent.call:AGENT:METHOD`. A
+    /// trailing `*` matches any suffix.
     pub operation: String,
     pub quota: Quota,
     pub scope: RateScope,
-    /// Callers that share the count.
+    /// Whether the limit applies to each caller separately, or to all callers together.
     pub share: RateSharing,
 }
 

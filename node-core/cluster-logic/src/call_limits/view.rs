@@ -73,7 +73,7 @@ pub struct RateView {
     pub scope: RateScope,
     /// Callers that share the count.
     pub share: RateSharing,
-    /// Caller; `None` for a common count, or without recent calls.
+    /// Caller; `None` if all callers share the limit, or if nobody has called recently.
     pub actor: Option<Name>,
     /// Maximum burst.
     pub burst: u32,
@@ -84,7 +84,7 @@ pub struct RateView {
     pub cluster_remaining: Option<u32>,
     /// Time until the next token, in milliseconds.
     pub next_ms: u64,
-    /// Time until the full burst is available, in milliseconds; of a cluster rate, for the cluster.
+    /// Milliseconds until the bucket is full again. For a cluster rate, this is the shared bucket.
     pub full_ms: u64,
     /// Calls admitted by this node since its start.
     pub admitted: u64,

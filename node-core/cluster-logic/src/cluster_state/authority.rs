@@ -1,4 +1,4 @@
-//! Authorisation of proposals: the role that each needs, and the members that it may name.
+//! Authorisation of proposals: which role a node needs, and on whose behalf it may act.
 //!
 //! The Raft leader checks each proposal here before it appends the proposal to the log. Some rules
 //! mention an *overlay*: the copy of the state in which the survivor of a two-node cluster keeps
@@ -15,8 +15,9 @@ use crate::{
 };
 
 impl ProposalEntry {
-    /// Returns `true` if the node `leader` may append this entry, which came over the authenticated
-    /// connection of `sender`, or from the leader itself (A6). `roles` lists all members.
+    /// Returns `true` if `leader` may append this entry to the log (invariant A6 in
+    /// `cluster_state`). `sender` is the authenticated node that the entry came from, which may be
+    /// the leader itself. `roles` lists all members.
     ///
     /// Statements about agents and stewards need a further check: see [`Proposal::hosts`] and
     /// [`Proposal::steward_keys`].
@@ -36,7 +37,8 @@ impl ProposalEntry {
             return false;
         }
 
-        // Only the leader may name other members, because it ends their leases and their waits.
+        // Only the leader may act on behalf of other members. It has to, because it ends their
+        // expired leases and removes lost nodes from lock queues.
         sender == leader || self.proposal.is_allowed_for(sender)
     }
 }
@@ -58,7 +60,7 @@ impl Proposal {
             {
                 Role::Operator
             }
-            // A job runs any program, like an agent.
+            // A job can run any program, so it needs the same role as starting an agent.
             Self::Tasks(TaskCommand::Submit(tasks))
                 if tasks.iter().any(|task| task.queue.is_job()) =>
             {
@@ -78,8 +80,8 @@ impl Proposal {
             Self::Schedules(ScheduleCommand::MergeOverlay { added: None, .. }) => Role::Worker,
             Self::Schedules(_) => Role::Operator,
 
-            // The answer needs the role that it claims, and at least that of a worker: observers
-            // may not change anything.
+            // An answer states the role of the person who gave it, and the node must really have
+            // that role. It must be at least a worker, because observers may not change anything.
             Self::Questions(QuestionCommand::Answer { role, .. }) => (*role).max(Role::Worker),
             Self::Questions(_) => Role::Worker,
 
@@ -91,8 +93,9 @@ impl Proposal {
         }
     }
 
-    /// Returns `true` if the proposal names no other member than `member` as a holder or a party.
-    /// All services but coordination take these from [`ProposalEntry::actor`].
+    /// Returns `true` unless the proposal acts on behalf of a node other than `member`. Only
+    /// coordination commands can do so, for example by naming a lock's holder. All other commands
+    /// act for [`ProposalEntry::actor`].
     fn is_allowed_for(&self, member: NodeId) -> bool {
         match self {
             Self::Coordination(command) => command.is_allowed_for(member),

@@ -1,9 +1,10 @@
 //! Change log of the cluster state, recorded once for the whole cluster.
 //!
-//! Every node that applies the Raft log derives the same changes with the same numbers. The node
-//! stores them as events of a virtual origin that stands for the Raft group. Each change thus has
-//! one event id on all nodes, and survives the loss of any node. Raft snapshots contain the latest
-//! changes, for nodes that did not apply the entries.
+//! Changes such as a granted lock appear in the cluster's event history. Events are normally
+//! numbered by the node that creates them, their *origin*. Here every node derives the same changes
+//! with the same numbers from the Raft log, and stores them under a made-up origin that stands for
+//! the Raft group. Each change thus has one event id on all nodes, and survives the loss of any
+//! node. Raft snapshots contain the latest changes, for nodes that did not apply the entries.
 
 use std::collections::VecDeque;
 
@@ -82,8 +83,8 @@ impl ChangeLog {
         events
     }
 
-    /// Advances the Raft clock to `clock`. If a minute of the rate limit has ended, records the
-    /// numbers of its omitted changes.
+    /// Advances the Raft clock to `clock`. The rate limit counts per minute; when a minute ends,
+    /// this records how many changes were omitted during it.
     pub(super) fn advance(&mut self, clock: u64, at: Wall) {
         for (name, count) in self.minute.advance(clock) {
             self.push(None, at, EventKind::ChangesOmitted { name, count: Some(count) });
@@ -113,7 +114,8 @@ impl ChangeLog {
 
     /// Appends a change under the next number, and evicts the oldest change if the log is full.
     fn push(&mut self, actor: Option<NodeId>, at: Wall, kind: EventKind) {
-        // An earlier proposer's clock was far ahead, so the dates go back to the correct time.
+        // Timestamps normally only grow. But if an earlier proposer's clock was far ahead, all
+        // later changes would be dated in the future. Forget that time, so that `at` is used below.
         if at.is_far_behind(self.wall) {
             self.wall = Wall(0);
         }

@@ -20,8 +20,10 @@ use crate::{
     schedules, sessions, settings, tasks, workflows,
 };
 
-/// Proposal as stored in the log. The log encodes the positions of the variants of commands and
-/// responses, so new variants go last.
+/// Proposal as stored in the log.
+///
+/// Enum variants are encoded by their position. Add new commands and responses at the end of their
+/// enums, or existing logs would be misread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProposalEntry {
     /// Proposing node.
@@ -102,7 +104,7 @@ impl StatePart {
 /// Response to a proposal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ApplyResponse {
-    /// Response of a primitive.
+    /// Response to a command for a lock, barrier, counter or other coordination primitive.
     Coordination(CoordinationResponse),
     /// Response of the settings.
     Settings(settings::SettingsResponse),
@@ -110,7 +112,7 @@ pub enum ApplyResponse {
     Quota(TokenGrant),
     /// Response of the name registry.
     Names(name_leases::NameLeaseResponse),
-    /// Revision of the reset of a rate limit.
+    /// Sequence number that the rate limit's reset was given.
     RateReset(u64),
     /// Response of the ledger or an auction.
     Market(market::MarketResponse),
@@ -129,7 +131,7 @@ pub enum ApplyResponse {
 /// Error of a proposal, equal on every node. Nothing changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum ApplyError {
-    /// Error of a primitive.
+    /// Error of a lock, barrier, counter or other coordination primitive.
     #[error(transparent)]
     Coordination(#[from] CoordinationError),
     /// Error of the settings.
@@ -176,7 +178,8 @@ pub enum ApplyError {
 pub type ApplyResult = Result<ApplyResponse, ApplyError>;
 
 impl ProposalEntry {
-    /// Creates a proposal of a user at `actor`, or of the node itself, without repetitions.
+    /// Creates an entry that comes from the node `actor` or its user, rather than from an agent. It
+    /// has no protection against duplicates, and its Raft clock is zero until the leader sets it.
     #[must_use]
     pub fn new(actor: NodeId, at: Wall, proposal: impl Into<Proposal>) -> Self {
         Self { actor, agent: None, at, id: None, key: None, clock: 0, proposal: proposal.into() }
@@ -206,7 +209,7 @@ impl Proposal {
             Self::Names(_) => &[StatePart::Names],
             Self::Settings(_) | Self::ResetRate(_) => &[StatePart::Settings],
             Self::Market(_) => &[StatePart::Market],
-            // The turn of a person in a session is a question.
+            // A session asks people by means of questions, so either part can change the other.
             Self::Sessions(_) | Self::Questions(_) => &[StatePart::Sessions, StatePart::Questions],
             // A completed task is paid, and the end of a scheduled task is recorded.
             Self::Tasks(command) if command.ends_tasks() => {

@@ -1,7 +1,8 @@
 //! Signing and verification of jobs.
 //!
-//! The Raft leader can write any entry. A node therefore runs a job only with the signature of its
-//! submitter, which travels with the job through schedules, workflows and overlays.
+//! A job runs an arbitrary command, and a dishonest Raft leader could forge any log entry. A node
+//! therefore runs a job only if its submitter has signed it. The signature is stored with the job,
+//! so it can still be checked when a schedule or a workflow starts the job much later.
 
 use covey_types::{certificate::NodeSignature, ids::ClusterId, job::JobSpec, time::Wall};
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
@@ -22,7 +23,8 @@ pub struct SigningContext {
     pub id: ProposalId,
 }
 
-/// Bits of a nonce that number the jobs of one proposal; no proposal has room for a million.
+/// Bits of a nonce that are left for a job's position within its proposal. That allows for a
+/// million jobs, more than fit into a proposal.
 const POSITION_BITS: u32 = 20;
 
 impl Proposal {
@@ -30,7 +32,8 @@ impl Proposal {
     pub fn sign_jobs(&mut self, context: SigningContext, identity: &SigningKey) {
         let SigningContext { cluster, at, id } = context;
 
-        // Each job gets a nonce of its own: from the process, the proposal, and its position.
+        // Each job gets a unique nonce, made of the process id, the proposal number and its
+        // position.
         let mut nonce = id.process.wrapping_add(id.number << POSITION_BITS);
         for (task, terms) in self.submitted_tasks() {
             nonce = nonce.wrapping_add(1);
@@ -39,8 +42,8 @@ impl Proposal {
         }
     }
 
-    /// Returns the tasks that the proposal submits now or later, each with the terms under which
-    /// its signature must allow it to run.
+    /// Returns the tasks that the proposal submits, now or later. Each comes with the *terms* to
+    /// sign: the limits on using the signature, such as how often the job may start.
     fn submitted_tasks(&mut self) -> Vec<(&mut NewTask, JobTerms)> {
         match self {
             Self::Tasks(TaskCommand::Submit(tasks)) => {
@@ -55,7 +58,8 @@ impl Proposal {
                 ScheduleCommand::Add { plan, .. } | ScheduleCommand::Change { plan, .. },
             ) => vec![(&mut plan.task, JobTerms::default())],
             Self::Workflows(WorkflowCommand::Start { name, plan }) => plan.templates(name),
-            // The jobs of an overlay are signed already, some of them by another node.
+            // Nothing to sign. `MergeOverlay` does carry jobs, but they were signed when first
+            // submitted.
             Self::Tasks(_)
             | Self::Schedules(_)
             | Self::Workflows(_)
@@ -113,8 +117,8 @@ fn sign_job(
 
 /// Returns the hash that a submitter signs. It covers everything that decides what runs, and where.
 ///
-/// Schedules outlive versions, so the hash is over JSON, from which a later field can be omitted
-/// while it has its default.
+/// A scheduled job's signature must stay valid after Covey is upgraded. We therefore hash JSON, in
+/// which a newly added field can be left out as long as it has its default value.
 fn digest(
     cluster: ClusterId,
     task: &NewTask,

@@ -43,8 +43,8 @@ pub enum KeyError {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct KeyedResponses {
     responses: BTreeMap<IdempotencyKey, KeyedResponse>,
-    /// Revision, Raft clock and key of each request, the oldest first; requests of one entry share
-    /// a revision.
+    /// Expiry queue of `(revision, Raft clock, key)`, oldest first. A revision is the number of the
+    /// log entry that stored the key; one entry can store several keys.
     order: VecDeque<(u64, u64, IdempotencyKey)>,
 }
 
@@ -58,12 +58,12 @@ struct KeyedResponse {
 }
 
 impl RequestKey {
-    /// Binds `key` to a request of `agent`, or of a user at `node`; each task has its own key.
+    /// Binds `key` to a request and its caller. The caller is `agent`, or a user at `node` if there
+    /// is no agent.
     ///
-    /// Users count as the same caller on all nodes, so a user may repeat a request on another node
-    /// after a failure. Requests on behalf of the node, such as those for locks or credits, are
-    /// bound to `node`. The digest omits fields that the node adds, because they may differ in a
-    /// repetition.
+    /// Normally `node` is not part of the digest, so that a caller whose node has failed can repeat
+    /// the request on another one. It is included if the request would mean something else there,
+    /// because it takes a lock for the node or spends the credits of the node's owner.
     #[must_use]
     pub fn new(
         key: IdempotencyKey,
@@ -84,7 +84,8 @@ impl RequestKey {
     }
 }
 
-/// Clears the fields that a node adds to the request of its caller.
+/// Clears the fields that the node fills in, such as which instance of an agent is calling. They
+/// may differ when the caller repeats its request, which must still get the same digest.
 fn clear_added_fields(proposal: &mut Proposal) {
     match proposal {
         Proposal::Coordination(CoordinationCommand::Acquire { wait, .. }) => *wait = false,
@@ -229,7 +230,8 @@ impl KeyedResponses {
         let RequestKey { key, digest } = key;
         let response = KeyedResponse { digest, revision, response };
 
-        // The old place of a repeated key would make the new response expire too early.
+        // Remove the key's earlier entry from the expiry queue, or the new response would expire
+        // early.
         if let Some(replaced) = self.responses.insert(key.clone(), response) {
             self.remove_from_order(replaced.revision, &key);
         }
@@ -253,8 +255,8 @@ impl KeyedResponses {
         self.order.extend(new_keys.order);
     }
 
-    /// Records that the requests of `waiting_revisions` were granted their lease: their stored
-    /// responses change from `Queued` to `Held` with `token`.
+    /// Updates the responses of queued lock requests that have now been granted, so that a retry
+    /// sees `Held` with `token` instead of `Queued`. `waiting_revisions` identifies these requests.
     pub(super) fn grant(&mut self, waiting_revisions: &[u64], token: u64) {
         for revision in waiting_revisions {
             for index in self.positions(*revision) {
@@ -270,7 +272,7 @@ impl KeyedResponses {
         }
     }
 
-    /// Returns the positions in `order` of the requests of the log entry `revision`.
+    /// Returns the index range in `order` that holds the keys stored at `revision`.
     fn positions(&self, revision: u64) -> Range<usize> {
         let start = self.order.partition_point(|(entry_revision, ..)| *entry_revision < revision);
         let end = self.order.partition_point(|(entry_revision, ..)| *entry_revision <= revision);

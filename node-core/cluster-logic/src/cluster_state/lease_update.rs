@@ -1,4 +1,5 @@
-//! Reports of the Raft group to a node: reachable voters, and outcomes of lease requests.
+//! What the Raft layer reports to a node's own state machine: whether a majority of the voters is
+//! reachable, and how the node's requests for leases and names have ended.
 
 use std::time::Duration;
 
@@ -47,7 +48,7 @@ impl Voters {
     }
 }
 
-/// Reason why a change of names failed, or has an unknown outcome.
+/// Reason why a `NameLeaseCommand` has failed, or why its outcome is unknown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NameCommandError {
     /// Rejected by the cluster state.

@@ -61,7 +61,8 @@ impl ClusterState {
         self.change_log.advance(self.clock, entry.at);
         self.expire_keys();
 
-        // A duplicate of a proposal gets the outcome of the original, even an error (A1).
+        // A proposal is applied only once. A duplicate gets the original outcome, even if it is an
+        // error.
         let Some(id) = entry.id else { return self.apply_keyed(entry) };
         let id = id.bound_to(entry.actor);
         if let Some(outcome) = self.proposals.find(id, self.clock) {
@@ -73,7 +74,8 @@ impl ClusterState {
         outcome
     }
 
-    /// Drops expired idempotency keys, except those of open tasks and of retained questions (A1).
+    /// Drops expired idempotency keys. A key is kept as long as its task is open or its question is
+    /// stored, so that even a late retry creates no second one.
     fn expire_keys(&mut self) {
         self.keys.advance(self.revision, self.clock, |response| {
             let task = response.task().and_then(|id| self.tasks.get(id));
@@ -93,8 +95,9 @@ impl ClusterState {
                 return Ok(stored_response.clone());
             };
 
-            // A retry of a successful `Acquire` becomes a renewal, because the holder measures the
-            // lease from the last response. A request that was still waiting is applied again.
+            // A holder counts its lease from its latest successful request. If we just replayed the
+            // stored response, it would believe that the lease lasts longer than it does. So the
+            // retry becomes a renewal. A request that was still queued is simply applied again.
             if let ApplyResponse::Coordination(CoordinationResponse::Held { token }) =
                 stored_response
             {
@@ -128,7 +131,7 @@ impl ClusterState {
         &self.change_log
     }
 
-    /// Starts a new generation of the Raft group, with a new origin of changes.
+    /// Restarts the numbering of the change log, after the Raft group was recovered by force.
     pub fn begin_generation(&mut self) {
         self.change_log.begin_generation();
     }
@@ -241,8 +244,9 @@ impl ClusterState {
         let lock = command.lock_key().cloned();
         let response = self.coordination.apply(self.revision, context.by, agent, command)?;
 
-        // The command may have passed the lock to a waiter, whose stored response is then out of
-        // date. The token of a lease is the revision of its grant, so this finds only a new lease.
+        // The command may have passed the lock to a waiter, whose stored response still says
+        // `Queued`. A lease's token is the revision at which it was granted, so looking up the
+        // current revision finds a lease only if this very command has granted it.
         if let Some(lock) = &lock
             && let Some(lock_state) = self.coordination.lock_state(lock)
             && let Some(lease) = lock_state.lease(self.revision)
@@ -250,7 +254,8 @@ impl ClusterState {
             self.keys.grant(&lease.request_revisions, lease.token);
         }
 
-        // A node loses its names together with the lease that covers them.
+        // A node holds all its names under one special lock. If it has lost that lock, they are
+        // freed.
         if let Some(node) = lock.as_ref().and_then(LockKey::named_node) {
             self.name_leases.end_leases(self.revision, node, &self.coordination);
         }
@@ -269,7 +274,7 @@ impl ClusterState {
         let mut events = Vec::new();
         let response = self.sessions.apply(session_context, command, &mut events)?;
 
-        // The turn of a person in a session is a question, which opens and closes with that turn.
+        // Sessions ask people by means of questions. Open and close these to match the new state.
         self.sessions.reconcile_questions(session_context, &mut self.questions, &mut events);
 
         self.change_log.record(context.by, context.at, events);

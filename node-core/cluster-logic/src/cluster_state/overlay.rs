@@ -1,12 +1,15 @@
-//! Overlay: the copy of the cluster state in which the survivor of two nodes runs jobs and
-//! schedules without a majority.
+//! Keeps jobs and schedules running while a two-node cluster has no Raft majority.
 //!
-//! The overlay applies proposals by the same rules as the Raft log. Once a majority is back,
-//! [`Overlay::seal`] returns the proposals that enter the overlay's tasks and runs into the log.
-//! Duplicates are detected by the id of a task, and by the task or the planned time of a run.
+//! The surviving node copies its cluster state into an *overlay*, and applies proposals to that
+//! copy by the usual rules. Once a majority is back, [`Overlay::seal`] returns the proposals that
+//! merge the overlay's tasks and scheduled runs into the real state, here called "the log". Merging
+//! twice is harmless, because the log recognises the tasks and runs that it already has.
 //!
-//! Tasks that were open when the overlay began are *inherited*. The other node may still be alive,
-//! so a task that must not run twice is *withheld*: it waits for the log.
+//! The other node may only be cut off, and still be working. This has two consequences:
+//!
+//! - It may accept new tasks too. The overlay therefore skips a large range of task ids.
+//! - It may run the tasks that were open when the overlay began, the *inherited* tasks. If such a
+//!   task must not run twice, the overlay *withholds* it: it does not start the task.
 //!
 //! # Invariants
 //!
@@ -35,14 +38,15 @@ pub struct Overlay {
     /// The surviving node, which owns this overlay.
     node: NodeId,
     state: ClusterState,
-    /// Highest id of a task from the log.
+    /// Highest task id at the time of the copy. Tasks with higher ids were submitted to the
+    /// overlay.
     base: u64,
     /// Highest task id that the overlay skipped. Tasks with higher ids were never proposed to the
     /// log.
     skipped: u64,
     /// Tasks that were open in the log.
     inherited: BTreeSet<u64>,
-    /// Open tasks that only the log may start (A5).
+    /// Open tasks that must not start here, because the other node may start them.
     withheld: BTreeSet<u64>,
     /// Schedules as they were in the log.
     schedules: Schedules,
@@ -54,8 +58,8 @@ impl Overlay {
     /// Creates the overlay of `node` over the latest state that the node knows.
     #[must_use]
     pub fn new(node: NodeId, mut state: ClusterState) -> Self {
-        // The overlay does not advance workflows. The log submits their next steps once the ends of
-        // the preceding steps have been entered.
+        // Workflows pause in the overlay. They continue in the log, once the results of their
+        // current steps have been merged.
         state.workflows = Workflows::default();
 
         let base = state.tasks.next_id() - 1;
@@ -83,7 +87,7 @@ impl Overlay {
         &self.state
     }
 
-    /// Returns `true` if the program of a task must not begin before the log confirms the task.
+    /// Returns `true` if a task's program must not start until the cluster has a majority again.
     #[must_use]
     pub fn withholds(&self, task: u64) -> bool {
         self.withheld.contains(&task)
@@ -164,7 +168,8 @@ impl Overlay {
             self.edited.insert(name);
         }
 
-        // A failed attempt puts its task back into the queue, where a withheld task must wait (A5).
+        // A failed attempt puts its task back into the queue. A withheld task must not be retried
+        // here.
         for id in ending_tasks {
             self.block_if_withheld(id);
         }
@@ -172,17 +177,19 @@ impl Overlay {
         Ok(response)
     }
 
-    /// Returns the proposals that enter the overlay into the log, in the order of submission.
+    /// Returns the proposals that merge the overlay into the log. They must be submitted in order.
     ///
-    /// From now on the log may apply any of them. The overlay therefore withholds its open tasks,
-    /// and skips ids so that its later tasks do not collide with those of the log.
+    /// The majority may be lost again halfway through, and we would not know which of them were
+    /// applied. So the overlay takes the same precautions as when it was created: it withholds open
+    /// tasks that must not run twice, and skips task ids that the log may now hand out.
     pub fn seal(&mut self) -> Vec<Proposal> {
         let tasks = &self.state.tasks;
         let new_tasks = tasks.iter().filter(|(id, _)| *id > self.base);
         let mut proposals = self.batches(new_tasks.collect());
 
-        // The runs are entered before the inherited tasks. Otherwise the end of an inherited task
-        // would make the log start a waiting run that has already run here.
+        // Schedules are merged before the inherited tasks. A schedule's next run may be waiting for
+        // such a task. If the log saw the task end first, it would start that run, which has
+        // already run here.
         proposals.extend(self.schedule_commands().into_iter().map(Proposal::from));
 
         let mut handled_tasks = Vec::new();
@@ -211,8 +218,9 @@ impl Overlay {
         proposals
     }
 
-    /// Returns `true` if this node runs an inherited task, or has ended it. The other node reports
-    /// its own attempts, since it may have completed one that counts as lost here.
+    /// Returns `true` if we have to report an inherited task, because this node runs it or has
+    /// ended it. Attempts on the other node are left for that node to report: one that looks lost
+    /// from here may well have succeeded.
     fn has_handled(&self, task: &Task) -> bool {
         let TaskState::Ended { ending, agent, .. } = &task.state else {
             return task.runs_on(self.node);
@@ -252,10 +260,11 @@ impl Overlay {
         proposals
     }
 
-    /// Returns the proposal that enters one batch of tasks into the log.
+    /// Returns the proposal that merges one batch of tasks into the log.
     fn merge_proposal(&self, tasks: BTreeMap<u64, Task>) -> Proposal {
         let last_new_id = match self.state.tasks.iter().next_back() {
             Some((id, _)) if id > self.base => id,
+            // The overlay has no tasks of its own.
             _ => 0,
         };
 
@@ -297,7 +306,7 @@ impl Overlay {
         commands
     }
 
-    /// Leaves every open task that must not run twice to the log (A5).
+    /// Withholds every open task that must not run twice (invariant A5 above).
     fn withhold_open_tasks(&mut self) {
         for id in open_tasks(&self.state.tasks) {
             if !self.may_repeat(id) {
@@ -340,9 +349,11 @@ impl Overlay {
 }
 
 impl ClusterState {
-    /// Returns `true` if `node` may enter this task from its overlay. An open task in the name of
-    /// another node is accepted only if the log knows the task, or a schedule of that node planned
-    /// it.
+    /// Returns `true` if `node` may merge this task from its overlay.
+    ///
+    /// A node must not use a merge to submit work in another node's name. An open task from another
+    /// submitter is accepted only if we already know it, or if it matches a schedule of that
+    /// submitter.
     pub(super) fn may_enter(&self, node: NodeId, id: u64, task: &Task) -> bool {
         let is_own = task.by == node && task.spec.queue.job().is_none_or(|job| job.is_from(node));
         let is_known = self.tasks.get(id).is_some_and(|existing| existing.is_same_submission(task));

@@ -1,4 +1,4 @@
-//! Outcomes of proposals, for repetitions by the proposing process.
+//! Remembers the outcomes of recent proposals, so that a repeated proposal is not applied twice.
 //!
 //! A process that does not learn the outcome of a proposal repeats the proposal, possibly to
 //! another leader, so the log may contain duplicates. Each proposal has a number, and states the
@@ -24,8 +24,10 @@ pub struct ProposalId {
 }
 
 impl ProposalId {
-    /// Binds the process to its node. Every member reads the id of a process in the log, and could
-    /// otherwise declare the proposals of that process abandoned, or supply their outcomes.
+    /// Mixes the proposing node into the process id.
+    ///
+    /// Process ids are visible in the log. Without this, a member could propose under another
+    /// member's process id, and have that member's proposals dropped as abandoned or as duplicates.
     pub(super) fn bound_to(self, actor: NodeId) -> Self {
         let hash = blake3::keyed_hash(&actor.0, &self.process.to_be_bytes());
         let process = hash.as_bytes().first_chunk().copied().map_or(0, u64::from_be_bytes);
@@ -71,7 +73,7 @@ impl AppliedProposals {
             process.outcomes = process.outcomes.split_off(&id.oldest);
         }
 
-        // Its outcome is gone, so a late duplicate must be rejected, or it could be applied twice.
+        // We no longer know whether a proposal this old was applied, so it has to be rejected.
         if id.number < process.oldest {
             return Some(Err(ApplyError::Abandoned));
         }

@@ -1,4 +1,7 @@
-//! Runs of schedules. One log entry both submits the task of a run and records the run.
+//! Connects schedules to the tasks that they submit.
+//!
+//! The same log entry records a schedule's run and submits its task, so that no failure can leave
+//! one without the other.
 
 use crate::{
     cluster_state::{ApplyResponse, ApplyResult, ClusterState},
@@ -7,7 +10,7 @@ use crate::{
 };
 
 impl ClusterState {
-    /// Applies a command of schedules, and submits the task of a run.
+    /// Applies a schedule command. If it starts a run, the run's task is submitted too.
     pub(super) fn apply_schedule_command(
         &mut self,
         context: ApplyContext,
@@ -19,7 +22,8 @@ impl ClusterState {
         Ok(ApplyResponse::Schedules(response))
     }
 
-    /// Records the ends of scheduled tasks, and starts the runs that waited for them.
+    /// Records the results of scheduled tasks that have ended, and starts the runs that waited for
+    /// them.
     pub(super) fn settle_scheduled_runs(&mut self, context: ApplyContext) {
         let mut events = Vec::new();
         self.schedules.settle(context, &mut self.tasks, &mut events);

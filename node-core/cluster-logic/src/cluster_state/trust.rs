@@ -21,14 +21,16 @@ use crate::{
 /// Assertion about an agent, verified against the specification of the agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Assertion {
-    /// The user of the node started the agent.
+    /// `agent` was started by the user of the node `owner`.
     Owned { agent: Name, owner: NodeId },
 }
 
 impl Proposal {
-    /// Returns the pairs of agent and node that the request asserts. An agent for which `actor`
-    /// acts or pays must run on `actor`, and an agent whose node is to be paid must run on that
+    /// Returns `(agent, node)` pairs for which the leader must verify that the agent runs on the
     /// node.
+    ///
+    /// The proposing node `actor` may act or pay only for agents that it runs itself. Likewise,
+    /// only the node that runs an agent may be paid for that agent's work.
     #[must_use]
     pub fn hosts(&self, actor: NodeId) -> BTreeSet<(Name, NodeId)> {
         let mut hosts = BTreeSet::new();
@@ -37,7 +39,8 @@ impl Proposal {
             Self::Sessions(sessions::SessionCommand::Answer { agent, .. }) => {
                 hosts.insert((agent.clone(), actor));
             }
-            // The node of a participant reports its responses without a signature.
+            // A participant's own node may report its responses without a signature. So `actor`
+            // must not be able to pass itself off as that node when it starts a session.
             Self::Sessions(sessions::SessionCommand::Start(plan)) => {
                 for (agent, instance) in &plan.participants {
                     if let Some(instance) = instance
@@ -111,8 +114,8 @@ impl Proposal {
         }
     }
 
-    /// Returns the steward keys of the work that `actor` reports: only the steward of each key may
-    /// make the report.
+    /// Returns the keys that `actor` must be the steward of in order to make this proposal. For
+    /// example, only the steward of a queue may assign the queue's tasks.
     #[must_use]
     pub fn steward_keys(&self, actor: NodeId, state: &ClusterState) -> BTreeSet<String> {
         match self {

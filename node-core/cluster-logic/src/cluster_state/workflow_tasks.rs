@@ -46,7 +46,7 @@ impl ClusterState {
         inputs
     }
 
-    /// Applies a command of workflows, and submits the tasks that follow.
+    /// Applies a workflow command, and submits the tasks of any steps that become due.
     pub(super) fn apply_workflow_command(
         &mut self,
         context: ApplyContext,
@@ -58,7 +58,8 @@ impl ClusterState {
         Ok(ApplyResponse::Workflows)
     }
 
-    /// Continues the workflows whose tasks are among `ending_tasks` and have ended.
+    /// Advances the workflows that waited for one of `ending_tasks`. A listed task is ignored if it
+    /// is still open, for example because it is being retried.
     pub(super) fn settle_workflows(&mut self, context: ApplyContext, ending_tasks: &[u64]) {
         let mut events = Vec::new();
         self.workflows.settle(context, ending_tasks, &mut self.tasks, &mut events);

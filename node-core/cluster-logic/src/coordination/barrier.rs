@@ -24,7 +24,8 @@ use crate::coordination::{
 pub struct Barrier {
     /// Number of parties required to open.
     pub parties: u32,
-    /// Current generation: revision of its first arrival, or 0 while no party waits.
+    /// Id of the current generation, or 0 while no party waits. The id is the revision (the number
+    /// of the log entry) at which the first party arrived.
     pub generation: u64,
     /// Waiting parties, with the revision of their arrival.
     pub arrived: BTreeMap<LeaseHolder, u64>,
@@ -77,7 +78,7 @@ impl Barriers {
         }
     }
 
-    /// Breaks the current generation for a caller that need not wait at the barrier.
+    /// Breaks the current generation. Unlike with `leave`, the caller need not be a waiting party.
     pub(super) fn interrupt(
         &mut self,
         barrier: &Name,
@@ -164,7 +165,8 @@ impl Barrier {
         }
     }
 
-    /// Breaks the generation if a party of a lost node arrived no later than the revision `before`.
+    /// Breaks the generation if a party on the lost `node` is waiting. Parties that arrived after
+    /// the revision `before` don't count, because the node may have come back since.
     fn remove_node(&mut self, node: NodeId, before: u64) {
         for (party, &arrived_at) in &self.arrived {
             if party.node == node && arrived_at <= before {

@@ -12,20 +12,20 @@ use covey_types::{
 
 use crate::coordination::{Barrier, Coordination, CoordinationCommand, Lease};
 
-/// Affected state before a command is applied.
+/// The part of the state that a command may change, as it was before the command.
 #[derive(Debug)]
 pub(crate) enum PreviousState {
     /// The command causes no events.
     Nothing,
     /// Lock, with the lease that the command may end.
     Lock(LockKey, Option<EndingLease>),
-    /// Barriers, each with its last completed generation.
+    /// Barriers, each with the id of its last completed generation (use), or 0 if there is none.
     Barriers(Vec<(Name, u64)>),
     /// Counter, with its value if it exists.
     Counter(Name, Option<i64>),
     /// Variable, with its value and version if it exists.
     Variable(Name, Option<VersionedValue>),
-    /// Question, with its answer if it is settled.
+    /// Write-once decision: its question, and the answer if one has been given.
     Question(Name, Option<Excerpt>),
 }
 
@@ -59,7 +59,8 @@ impl PreviousState {
                 Self::capture_lease(state, lock, *token, ReleaseReason::Expired)
             }
             CoordinationCommand::Withdraw { lock, holder, request_revision, .. } => {
-                // The request may have been granted meanwhile, and its lease may end with it.
+                // The request may have been granted while the withdrawal was on its way. In that
+                // case, the withdrawal can end the new lease.
                 let Some(lock_state) = state.lock_state(lock) else { return Self::Nothing };
                 let granted_lease = lock_state
                     .leases
@@ -173,7 +174,7 @@ fn lease_events(
         events.push(EventKind::LeaseEnded { lock: lock.clone(), holder, token, reason });
     }
 
-    // The fencing token is the revision of the grant.
+    // A lease's token is the revision that granted it, so this finds only a lease that is new.
     if let Some(lease) = find_lease(state, &lock, revision) {
         let holder = lease.holder.clone();
         events.push(EventKind::LeaseGranted { lock, holder, token: revision });
@@ -182,7 +183,7 @@ fn lease_events(
     events
 }
 
-/// Returns the event for a generation that has ended since `previous_generation` did.
+/// Returns an event if the barrier has opened or broken since `previous_generation` ended.
 fn barrier_event(
     state: &Coordination,
     barrier: Name,

@@ -1,6 +1,6 @@
 //! Commands of the coordination primitives and their results.
 //!
-//! Commands travel through the Raft log, and every node applies them in the same order. The
+//! Commands are written to the Raft log, and every node applies them in the same order. The
 //! *revision* of a command is its number in that order. Revisions identify queued requests, and
 //! serve as versions of values and as *fencing tokens*, which tell the grants of a lock apart.
 
@@ -39,7 +39,8 @@ pub enum CoordinationCommand {
         holder: LeaseHolder,
         /// Revision of the request.
         request_revision: u64,
-        /// `true` if the client is gone: a lease that this request has obtained is released.
+        /// `true` if the client has gone away. If the request was granted in the meantime, nobody
+        /// would use the lease, so it is released.
         gone: bool,
     },
     /// Ends a lease that was not renewed in time. Proposed by the Raft leader, by its monotonic
@@ -47,14 +48,16 @@ pub enum CoordinationCommand {
     Expire {
         lock: LockKey,
         token: u64,
-        /// Revision of the renewal from which the leader measured.
+        /// Revision of the last renewal that the leader saw. If the lease has been renewed since,
+        /// the command has no effect.
         renewed: u64,
     },
-    /// Ends the waits of a lost node, in queues and at barriers, that began no later than `before`.
+    /// Removes a lost node from all lock queues, and breaks the barriers at which it waits.
     /// Proposed by the Raft leader, or by the node itself after a restart.
     Depart {
         node: NodeId,
-        /// Revision of the last affected request.
+        /// Requests after this revision are kept, because the node may have come back and made
+        /// them.
         before: u64,
     },
     /// Arrives at a barrier.
@@ -78,7 +81,8 @@ pub enum CoordinationCommand {
     Write {
         variable: Name,
         value: String,
-        /// Version required for the write; 0: the variable must not exist.
+        /// If set, the write succeeds only at this version. `Some(0)` means "only if it does not
+        /// exist".
         expected: Option<u64>,
     },
     /// Removes a variable.
@@ -137,8 +141,8 @@ pub enum CoordinationResponse {
     },
     /// The counter was changed.
     Counted { value: i64 },
-    /// The variable was written. The value is left out, because responses are stored by request
-    /// key.
+    /// The variable was written. The value is left out to keep the response small, because
+    /// responses are stored for retries.
     Wrote { version: u64 },
     /// The variable, counter or answer no longer exists.
     Erased,
@@ -155,8 +159,8 @@ pub enum CoordinationResponse {
 pub type CoordinationResult = Result<CoordinationResponse, CoordinationError>;
 
 impl CoordinationCommand {
-    /// Rejects commands that users may not request: only nodes acquire and release the leases of
-    /// exclusive agents, and those on the names of a node.
+    /// Rejects a user's command if it concerns a lock that nodes use internally. Such locks ensure
+    /// that an exclusive agent runs only once, and that a name has only one holder.
     ///
     /// # Errors
     ///
@@ -221,7 +225,7 @@ impl CoordinationCommand {
     /// Returns `true` if `member` may propose the command. Expiry is reserved for the Raft leader.
     #[must_use]
     pub fn is_allowed_for(&self, member: NodeId) -> bool {
-        // Only a node itself may touch the lease on its names.
+        // Each node holds its names under a special lock, which no other member may touch.
         let names_owner = self.lock_key().and_then(LockKey::named_node);
         if names_owner.is_some_and(|node| node != member) {
             return false;
@@ -236,8 +240,9 @@ impl CoordinationCommand {
             Self::Expire { .. } => false,
             Self::Depart { node, .. } => *node == member,
             Self::Fenced { command, .. } => command.is_allowed_for(member),
-            // A node's own lease cannot be revoked, because the node could not stop using the lease
-            // before the next holder obtains it.
+            // A node relies on its internal leases until they run out. If one were revoked, the
+            // next holder could start an exclusive agent while the previous node is still running
+            // it.
             Self::Revoke { lock, .. } => !lock.kind.is_node_only(),
             Self::Renew { .. }
             | Self::Release { .. }

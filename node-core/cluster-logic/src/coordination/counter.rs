@@ -6,6 +6,6 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Counter {
     pub value: i64,
-    /// Revision of the last change.
+    /// Revision of the last change, that is, the number of its log entry.
     pub version: u64,
 }

@@ -41,21 +41,21 @@ pub enum CoordinationError {
         /// Maximum duration.
         max_ms: u64,
     },
-    /// The number of permits differs from that of the held semaphore, or is out of range.
+    /// The requested number of permits is out of range, or differs from what the holders asked for.
     #[error("{lock} has {permits} permits")]
     Permits {
         lock: LockKey,
         /// Number of permits of the semaphore, or the maximum.
         permits: u32,
     },
-    /// The number of parties differs from that of the waiting parties, or is out of range.
+    /// The requested number of parties is out of range, or differs from what earlier arrivals gave.
     #[error("the barrier {barrier} needs {parties} parties")]
     Parties {
         barrier: Name,
         /// Number of parties of the barrier, or the maximum.
         parties: u32,
     },
-    /// The generation has already ended.
+    /// The barrier has already opened or broken for this generation of parties.
     #[error("generation {generation} of the barrier {barrier} has ended")]
     GenerationEnded { barrier: Name, generation: u64 },
     /// The counter would overflow, and is unchanged.
@@ -71,7 +71,7 @@ pub enum CoordinationError {
     /// The value violates the rule of the variable.
     #[error("the variable {variable} does not allow this value")]
     InvalidValue { variable: Name },
-    /// The terms are too large or cannot be satisfied.
+    /// The variable's value rule or its list of writers is too large, or the rule allows no value.
     #[error("the rule or the writers of the variable are invalid")]
     InvalidTerms,
     /// The node is not among the permitted writers.
@@ -116,8 +116,8 @@ pub enum CoordinationError {
         what: String,
         scope: ReplicationScope,
     },
-    /// Users cannot acquire or end the lease of an exclusive agent or of a node's names: the node
-    /// could not stop in time. Stop or move the agent, or release the names.
+    /// Nodes use this lock internally, for an exclusive agent or for their names, and would not
+    /// notice in time if a user took it away. Stop or move the agent, or release the names.
     #[error("only computers acquire and release {lock}")]
     NodeOnly { lock: LockKey },
 }

@@ -22,7 +22,8 @@ use crate::coordination::{
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct LeaseTable(BTreeMap<LockKey, LockState>);
 
-/// Active lease, as measured by the Raft leader.
+/// Identifies a lease and its latest renewal. The Raft leader times each of these, and proposes the
+/// lease's expiry if no further renewal arrives.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ActiveLease {
     pub lock: LockKey,
@@ -108,7 +109,7 @@ impl LeaseTable {
         lock: &LockKey,
         token: u64,
     ) -> CoordinationResult {
-        // A holder whose lease has ended already must learn of that by an error.
+        // Fail if the lease has already ended, so that the holder learns that it had lost the lock.
         self.lease(lock, token)?;
         self.end_lease(revision, lock, token);
         Ok(CoordinationResponse::Free)
@@ -151,6 +152,7 @@ impl LeaseTable {
             return CoordinationResponse::Held { token };
         }
 
+        // Several queued requests by one holder share one lease. It ends with the last of them.
         if lease.was_granted_for(holder, request_revision) {
             lease.request_revisions.retain(|other| *other != request_revision);
             if lease.request_revisions.is_empty() {
@@ -168,8 +170,8 @@ impl LeaseTable {
         }
     }
 
-    /// Checks that `node`, and `agent` if there is one, holds the lease. The token alone proves
-    /// nothing, because every member can read it.
+    /// Checks that the caller (`agent`, or a user at `node`) holds the lease. Knowing the token
+    /// proves nothing, because every member can read it.
     pub(super) fn check_holder(
         &self,
         node: NodeId,

@@ -1,5 +1,9 @@
 //! Leases and waiter queue of a lock, election or semaphore.
 //!
+//! Each lease has a *fencing token*: the revision (log entry number) at which it was granted.
+//! Tokens only grow, so a resource can reject a former holder that has not noticed the end of its
+//! lease.
+//!
 //! Leases follow Gray and Cheriton, *Leases* (1989). Fencing tokens follow Burrows, *The Chubby
 //! lock service* (2006), section 2.4, where they are called sequencers. Elections follow section
 //! 2.1 of that paper: the lock holder is the leader, and the token is the term.
@@ -43,7 +47,8 @@ pub struct Waiter {
     pub holder: LeaseHolder,
     /// Duration of the lease without renewal.
     pub lease: Duration,
-    /// Revisions of the requests, oldest first; each can leave the queue separately.
+    /// Revisions of this holder's requests, oldest first. Repeated requests share one position in
+    /// the queue, but each can be withdrawn separately.
     pub request_revisions: Vec<u64>,
 }
 
@@ -105,6 +110,7 @@ impl LockState {
         }
 
         if !wait {
+            // No permit is free, so there is a first lease, and the fallback is never used.
             let current_holder = self.leases.first().map_or(holder, |lease| lease.holder.clone());
             return Err(CoordinationError::Held { lock: lock.clone(), holder: current_holder });
         }
@@ -112,7 +118,7 @@ impl LockState {
         self.enqueue(revision, lock, holder, lease)
     }
 
-    /// Gives a free permit to `waiter`. The revision becomes the fencing token (L1).
+    /// Gives a free permit to `waiter`, with `revision` as the fencing token.
     fn grant(&mut self, revision: u64, waiter: Waiter) {
         let Waiter { holder, lease, request_revisions } = waiter;
         self.leases.push(Lease {

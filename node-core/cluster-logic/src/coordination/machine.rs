@@ -2,7 +2,8 @@
 //!
 //! The cluster state passes each committed command to [`Coordination::apply`], which hands it to
 //! the table of leases, barriers, counters or variables. All other methods only read. A *revision*
-//! is the number of a log entry, and a *question* is a value that can be written only once.
+//! is the number of a log entry. A *decision* is a write-once value, and its name is its
+//! *question*.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -30,8 +31,8 @@ pub struct Coordination {
 impl Coordination {
     /// Maximum number of locks, barriers, counters, variables and questions, for each kind.
     pub const CAPACITY: usize = 100_000;
-    /// Maximum total size of variables and answers in bytes: every member stores them, and each
-    /// snapshot contains them in full.
+    /// Maximum total size of variables and decisions, in bytes. It is limited because every member
+    /// stores all of them, and every Raft snapshot contains them.
     pub const MAX_BYTES: usize = 64 * 1024 * 1024;
 
     /// Applies a command at `revision`, which is greater than that of every earlier command.

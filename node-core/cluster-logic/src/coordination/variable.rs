@@ -58,9 +58,9 @@ impl Variable {
         self.before.push_back(previous);
     }
 
-    /// Returns the writes after `version`, oldest first, and `true` if the list is complete: no
-    /// write was dropped from the history, and the variable was not removed and created again
-    /// meanwhile.
+    /// Returns the writes after `version`, oldest first, and whether that list is complete. It is
+    /// incomplete if some writes have left the history, or if the variable was removed and
+    /// recreated.
     #[must_use]
     pub fn writes_since(&self, version: u64) -> (Vec<&VariableWrite>, bool) {
         let newer_writes = self.all_writes().filter(|write| write.version > version).collect();

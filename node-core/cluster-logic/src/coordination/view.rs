@@ -1,8 +1,9 @@
 //! API views of the coordination primitives.
 //!
 //! These types are what the panel and the command line receive. They are separate from the
-//! replicated state, because one view also serves counters and variables of the scopes `local` and
-//! `global`. The `new` functions here build the views of scope `cluster`.
+//! replicated state, because counters and variables exist in three *scopes*: `cluster` (through
+//! Raft), `global` (through gossip) and `local` (on one node). All three share these views; the
+//! `new` functions here build them for scope `cluster`.
 
 use covey_types::{
     DurationExt as _,
@@ -124,7 +125,7 @@ pub struct VariableRow {
     pub writes: u32,
 }
 
-/// Settled question.
+/// Write-once decision: a question, with the first answer that was proposed for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DecisionView {
     pub question: Name,

@@ -1,4 +1,4 @@
-//! Auctions: lots, bids backed by holds in the ledger, and outcomes.
+//! Auctions, in which a seller offers a *lot* and each bid is backed by credits in the ledger.
 //!
 //! This module implements the rules common to all kinds: eligible bidders, deadlines, cancellation,
 //! and the retention of closed auctions. Each kind implements [`Mechanism`] in a file of `kinds/`

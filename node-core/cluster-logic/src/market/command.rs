@@ -2,7 +2,7 @@
 //!
 //! A node proposes a command to the Raft log, and every node applies it. A command never names the
 //! paying account directly. It names a [`Party`], which is the owner of the proposing node or one
-//! of its agents, so that a node can spend only its own credits ($5).
+//! of its agents, so that a node can spend only its own credits (invariant $5 in `market`).
 
 use covey_types::{
     account::Account,
@@ -26,8 +26,8 @@ pub enum MarketCommand {
     Ledger(ledger::LedgerCommand),
     /// Auction command.
     Auction(auction::AuctionCommand),
-    /// Closes the account of a removed agent: its balance, its holds, holds in its favour, and the
-    /// proceeds of its auctions pass to the owner.
+    /// Closes the account of a removed agent. The agent's owner gets its balance, and takes its
+    /// place in open holds and auctions.
     Close {
         agent: Name,
         /// Node of the user who started the agent; verified by the leader.
@@ -93,7 +93,8 @@ pub enum MarketResponse {
     Ledger(ledger::LedgerResponse),
     /// Auction response.
     Auction(auction::AuctionResponse),
-    /// Numbers of the user's reservations in the requested span, and of the open auctions there.
+    /// Result of a reservation request: the reservations that the user now has within the requested
+    /// time, and the auctions for the parts that someone else wants too.
     Reserved { reservations: Vec<u64>, auctions: Vec<u64> },
     /// The change of a reservation or an allowance was recorded.
     Recorded,
@@ -122,7 +123,7 @@ pub type MarketResult = Result<MarketResponse, MarketError>;
 pub enum Party {
     /// The owner of the node.
     Owner,
-    /// An instance of an agent on the node.
+    /// An agent on the node. `epoch` numbers its instances, so that an outdated one can be refused.
     Agent { name: Name, epoch: Epoch },
 }
 

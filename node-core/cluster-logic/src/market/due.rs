@@ -16,8 +16,8 @@ pub struct DueProposals {
 }
 
 impl MarketState {
-    /// Returns the proposals that end the auction phases and holds whose deadline has passed at
-    /// `clock`, and that pay the due allowances.
+    /// Returns the proposals that are due at the Raft time `clock`. Each ends an auction's phase,
+    /// releases an expired hold, or pays an allowance.
     #[must_use]
     pub fn due(&self, clock: u64) -> DueProposals {
         let mut proposals: Vec<(String, MarketCommand)> = Vec::new();
@@ -51,7 +51,7 @@ impl MarketState {
     }
 }
 
-/// Returns the numbers whose deadline has passed at `clock`, and the next deadline.
+/// Returns the numbers of the auctions or holds that are due at `clock`, and the next deadline.
 ///
 /// `schedule` yields pairs of deadline and number, earliest first, and is read only up to the first
 /// deadline after `clock`.

@@ -1,8 +1,8 @@
 //! The replicated state machine.
 //!
-//! [`MarketState`] is the market's part of the cluster state. It passes each committed command to the
-//! ledger, the auctions, the reservations or the allowances, and keeps these consistent where one
-//! command concerns several of them.
+//! [`MarketState`] is the market's part of the cluster state. It passes each committed command to
+//! the ledger, the auctions, the reservations or the allowances, and keeps these consistent where
+//! one command concerns several of them.
 
 use covey_types::{account::Account, event::EventKind};
 use serde::{Deserialize, Serialize};
@@ -46,8 +46,8 @@ impl MarketState {
                 let number = command.auction();
                 let response = self.auctions.apply(&mut self.ledger, origin, command, events)?;
 
-                // If the lot is reserved time, the same entry places the holder's answer to a bid,
-                // or hands the time to the winner.
+                // If the auction is for time that a user has reserved, the reservation has to
+                // react: with an automatic counter-bid for that user, or by passing to the winner.
                 if let Some(number) = number {
                     let Self { auctions, ledger, reservations, .. } = self;
                     let mut transaction = Transaction { auctions, ledger, origin, events };

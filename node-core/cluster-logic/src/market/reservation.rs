@@ -1,10 +1,12 @@
 //! Reservations: a computer or a model for a span of time.
 //!
-//! Time that nobody holds is reserved at once and for free. A request for time that another user
-//! got for free opens a *contest*: an English auction, until whose end the holder keeps the time.
+//! Time that is not reserved yet costs nothing, and the user who asks first becomes its *holder*.
+//! If a second user asks for the same time, that opens a *contest*: an English auction. The holder
+//! keeps the time while the auction runs.
 //!
-//! Time that was won is final. Its price stays on hold until the end of the span. The share for the
-//! time that was served then goes to the account `fees`, and the rest returns to the holder.
+//! Time that was won at auction cannot be contested again. Its price stays on hold until the span
+//! is over. The winner then pays the account `fees` for the time that was *served*, in which the
+//! computer or model was available, and gets the rest back.
 //!
 //! Spans are wall-clock times, because people plan by the calendar, and the Raft clock stands still
 //! in an outage. The *steward* of a reservation, the member that is selected to act for it, reports

@@ -15,8 +15,8 @@ use serde::{Deserialize, Serialize};
 /// Command of a node for names that it holds or claims.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum NameLeaseCommand {
-    /// Claims names independently. A name that the node already holds for the same agent keeps its
-    /// token and receives the new metadata.
+    /// Claims names, each of which is granted or refused on its own. A name that the node already
+    /// holds for the same agent keeps its token and receives the new metadata.
     Claim {
         /// Fencing token of the node's lease.
         lease: u64,
@@ -33,7 +33,7 @@ pub enum NameLeaseCommand {
         name: Name,
         /// Fencing token of the name.
         token: u64,
-        /// Revision required for the change; `None`: any.
+        /// If set, the change succeeds only while the metadata is at this revision.
         expected: Option<u64>,
         /// Minimum for the new revision, used if the metadata changes.
         revision: u64,
@@ -50,7 +50,7 @@ pub struct NameClaim {
     /// Token of an earlier grant of the name that the node has given up. If the release of that
     /// grant is not committed yet, this claim ends the grant first.
     pub replaces_token: Option<u64>,
-    /// Time of the claim, by the hybrid clock of the node.
+    /// Time of the claim by the node's hybrid clock: wall time, and a counter that breaks ties.
     pub since: (Wall, u32),
     /// Minimum revision of the metadata.
     pub revision: u64,
@@ -62,8 +62,8 @@ pub struct NameClaim {
 pub enum NameLeaseResponse {
     /// The names are held, except for the refused ones.
     Claimed {
-        /// Cluster revision of the last change to a holder or metadata: the current revision, if
-        /// the command changed any.
+        /// Cluster revision of the last change to a holder or metadata. A node sees the result of
+        /// the command once it has applied this revision.
         index: u64,
         /// Refused names, by position in the command, with the error.
         refused: Vec<(u32, NameLeaseError)>,
@@ -135,8 +135,8 @@ impl NameLeaseCommand {
     /// Maximum number of names in a command. A response that refuses all of them takes about 5 KiB,
     /// and is stored for a while.
     pub const MAX_NAMES: usize = 128;
-    /// Size in bytes at which a batch of names is closed: even with the longest metadata, the
-    /// command fits into one log entry.
+    /// Size in bytes at which a node stops adding names to a command. Even if the last name has the
+    /// largest possible metadata, the command still fits into one log entry.
     pub const MAX_BYTES: usize = 64 * 1024;
 
     /// Returns the number of names in the command.

@@ -13,6 +13,7 @@ pub struct NameLeaseView {
     pub node: NodeId,
     /// Agent on the node that uses the name; `None`: the node itself.
     pub holder: Option<Name>,
+    /// Fencing token, which is greater for each later grant of the name.
     pub token: u64,
 }
 

@@ -1,7 +1,7 @@
 //! State machine of all questions to people.
 //!
 //! An agent or a program asks a question, and people see it on their computers. The first valid
-//! answer in the log ends the question (Q1). Ended questions are kept for a while, so that the
+//! answer in the log ends the question. Ended questions are kept for a while, so that the
 //! asker can still fetch the answer after a restart.
 
 use std::collections::{BTreeMap, VecDeque};
@@ -31,8 +31,8 @@ pub struct Questions {
 impl Questions {
     /// Maximum number of open questions. People cannot keep track of more.
     pub const CAPACITY: usize = 100;
-    /// Maximum number of open questions of one agent, or of the programs on one node. An agent that
-    /// asks again after each crash thus leaves room for others.
+    /// Maximum number of open questions from one agent, or from the programs on one node. Otherwise
+    /// an agent that keeps crashing and asking again would use up the whole capacity.
     pub const MAX_OPEN_PER_ASKER: usize = 20;
     /// Maximum number of ended questions, which are kept so that a restarted agent finds its
     /// answer. With the open questions they take at most 8 MB of a Raft snapshot.
@@ -58,7 +58,7 @@ impl Questions {
                 if !open_question.plan.is_for(context.by, role) {
                     return Err(QuestionError::NotAddressed { question });
                 }
-                // The deadline applies even if the expiry has not been proposed yet (Q2).
+                // The deadline applies even if the expiry has not been proposed yet.
                 if context.clock >= open_question.deadline {
                     return Err(QuestionError::Late { question });
                 }
@@ -171,6 +171,7 @@ impl Questions {
         debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
 
         let in_time = matches!(end, QuestionEnd::Answered { .. });
+        // The details and the link were only needed for answering, and can be large.
         let plan = QuestionPlan { details: None, link: None, ..entry.plan };
         let entry = PersonQuestion { plan, end: Some(end), ..entry };
 

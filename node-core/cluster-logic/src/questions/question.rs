@@ -1,7 +1,7 @@
 //! Question to people, with its answer.
 //!
 //! A [`QuestionPlan`] is what the asker submits: the text, the form of the answer, who may answer,
-//! and for how long. Every node stores it, so each of its parts has a size limit (Q4).
+//! and for how long. Every node stores it, so each of its parts has a size limit.
 
 use std::collections::BTreeSet;
 
@@ -23,13 +23,13 @@ pub struct QuestionPlan {
     pub form: AnswerForm,
     /// Agent that asks; `None` for a person or a program.
     pub agent: Option<Name>,
-    /// Least role of the nodes whose users may answer.
+    /// Minimum role that a node must have for its user to answer.
     pub role: Role,
-    /// Only node whose user may answer; `None`: all nodes.
+    /// If set, only this node's user may answer.
     pub node: Option<NodeId>,
     /// Time for an answer in milliseconds.
     pub timeout_ms: u64,
-    /// Answer as JSON that counts after the deadline; `None`: no answer.
+    /// Answer, as JSON, that is used if nobody has answered by the deadline.
     pub default: Option<String>,
     /// Long text that people read before they answer. No event contains it, and it is deleted when
     /// the question ends.
@@ -38,7 +38,7 @@ pub struct QuestionPlan {
     /// HTTP URL of a page that people open before they answer; deleted when the question ends.
     #[serde(default)]
     pub link: Option<String>,
-    /// Session that awaits the answer; `None` for a question on its own.
+    /// Session, such as a vote, that has asked this question, if any.
     #[serde(default)]
     pub session: Option<u64>,
 }
@@ -88,7 +88,7 @@ pub enum QuestionEnd {
     },
     /// The deadline passed: the default answer counts, if there is one.
     Expired,
-    /// The asker needs no answer any more, and none counts.
+    /// The asker no longer needs an answer. The default answer is not used.
     Withdrawn,
 }
 
@@ -187,7 +187,7 @@ impl QuestionPlan {
 }
 
 impl PersonQuestion {
-    /// Returns the answer that counts, as JSON; `None` while open, and without an answer.
+    /// Returns the person's answer as JSON, or the default answer if the question has expired.
     #[must_use]
     pub fn answer(&self) -> Option<&str> {
         match self.end.as_ref()? {

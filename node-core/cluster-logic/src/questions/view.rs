@@ -57,17 +57,17 @@ pub struct QuestionView {
     pub by: NodeId,
     /// Time of the question, by the clock of that node.
     pub at: Wall,
-    /// Deadline. That of an open question moves by the time in which nobody could answer.
+    /// Deadline. While the question is open, an outage in which nobody can answer postpones it.
     pub deadline: Wall,
-    /// Least role of the nodes whose users may answer.
+    /// Minimum role that a node must have for its user to answer.
     pub role: Role,
-    /// Only node whose user may answer; `None`: all nodes.
+    /// If set, only this node's user may answer.
     pub node: Option<NodeId>,
-    /// Answer that counts after the deadline; `None`: no answer.
+    /// Answer that is used if nobody has answered by the deadline.
     #[ts(type = "unknown")]
     pub default: Option<Value>,
     pub state: QuestionState,
-    /// Answer that counts; `None` while open, and without an answer.
+    /// The person's answer, or the default answer if the question has expired.
     #[ts(type = "unknown")]
     pub answer: Option<Value>,
     /// Node of the person that answered.

@@ -2,7 +2,7 @@
 //!
 //! Users add, change, start and remove schedules. One member, the *steward*, watches the clock and
 //! *decides* each planned time as a run or a miss. Its commands name the latest decided time that
-//! it knows, so that two stewards cannot decide the same time twice (P1).
+//! it knows, and fail if that is out of date. So two stewards cannot decide the same time twice.
 //!
 //! An *overlay* is the copy of the cluster state in which the survivor of two nodes runs schedules
 //! while there is no majority.
@@ -45,7 +45,7 @@ pub enum ScheduleCommand {
         count: u32,
     },
     /// Records the runs that the proposing node decided in its overlay, without a majority. Their
-    /// tasks must have been entered first. A repetition has no effect.
+    /// tasks must have been merged first. A repetition has no effect.
     MergeOverlay {
         name: Name,
         /// Plan of the schedule, if it was added in the overlay. This plan replaces a different
@@ -80,7 +80,7 @@ impl ScheduleCommand {
     }
 }
 
-/// Response to a command of schedules.
+/// Response to a schedule command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ScheduleResponse {
     /// The schedule was changed.
@@ -89,7 +89,7 @@ pub enum ScheduleResponse {
     Started { task: u64 },
 }
 
-/// Error of a command of schedules; nothing changed.
+/// Error of a schedule command; nothing changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum ScheduleError {

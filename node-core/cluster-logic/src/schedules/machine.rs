@@ -1,8 +1,8 @@
 //! State machine of all schedules.
 //!
 //! This machine reads neither a clock nor a cron line. One member, the *steward*, proposes each
-//! planned time when it is due. The machine accepts that time once (P1), submits the task in the
-//! same entry, and records how the task ended.
+//! planned time when it is due. The machine accepts each time only once, after which it is
+//! *decided*. It submits the task in the same log entry, and later records how the task ended.
 //!
 //! Without a majority, the survivor of two nodes runs schedules in an *overlay*, its own copy of
 //! the cluster state. Those runs are merged here when the majority is back.
@@ -26,9 +26,9 @@ use crate::tasks::{ApplyContext, Task, Tasks};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Schedules {
     schedules: BTreeMap<Name, Schedule>,
-    /// Open tasks, with their schedules.
+    /// Name of the schedule for each submitted task that has not ended yet, by task id.
     open: BTreeMap<u64, Name>,
-    /// Number of changes.
+    /// Counter that grows with every change, so that the steward can tell when to look again.
     changes: u64,
 }
 
@@ -103,7 +103,7 @@ impl Schedules {
         Ok(response)
     }
 
-    /// Records the ends of tasks, and starts the runs that waited for them.
+    /// Records the results of tasks that have ended, and starts the runs that waited for them.
     pub fn settle(
         &mut self,
         context: ApplyContext,
@@ -208,6 +208,7 @@ impl Schedules {
         }
         schedule.last = schedule.last.max(last);
 
+        // Track the tasks of the merged runs, so that `settle` notices when they end.
         for run in &schedule.runs {
             if run.state == RunState::Running
                 && let Some(task) = run.task
@@ -270,6 +271,8 @@ impl Schedules {
         }
 
         self.open.retain(|_, schedule| schedule != name);
+        // `last` starts at zero, so that `merge_runs` takes none of the overlay's runs as decided
+        // already.
         let schedule = Schedule { plan, owner: context.by, last: Wall(0), runs: VecDeque::new() };
         self.schedules.insert(name.clone(), schedule);
         Ok(())
@@ -319,7 +322,8 @@ impl Schedules {
         planned: Wall,
     ) -> Result<&mut Schedule, ScheduleError> {
         let schedule = self.get_mut(name)?;
-        // The steward's knowledge is out of date if another decision came first (P1).
+        // `after` is the latest decided time as the steward saw it. If ours differs, another
+        // proposal came first, and accepting this one could start the same run twice.
         if after != schedule.last || planned <= after {
             return Err(ScheduleError::Decided { name: name.clone() });
         }

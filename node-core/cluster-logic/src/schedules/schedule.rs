@@ -1,7 +1,7 @@
 //! Schedule with its latest runs.
 //!
 //! The list of runs is the history that users see, and also the record of whether a run is in
-//! progress (P2). Most runs are appended in order. The exception are runs from an *overlay*, the
+//! progress. Most runs are appended in order. The exceptions are runs from an *overlay*, the
 //! copy of the cluster state in which the survivor of two nodes works without a majority: they
 //! arrive late, and may duplicate a run of the other node.
 
@@ -26,8 +26,9 @@ pub struct SchedulePlan {
     pub zone: String,
     pub missed: MissedRule,
     pub overlap: OverlapRule,
-    /// Task of each run, without key and payment.
+    /// Task that each run submits. It may have neither an idempotency key nor a payment.
     pub task: NewTask,
+    /// Whether the surviving node of a two-node cluster starts runs without a majority.
     pub alone: AloneRule,
 }
 
@@ -59,7 +60,8 @@ pub struct Schedule {
     pub plan: SchedulePlan,
     /// Node whose user added the schedule, and submits its tasks.
     pub owner: NodeId,
-    /// Latest decided planned time; at first, the time of the addition.
+    /// Latest planned time that is *decided*: recorded as run, skipped or missed. For a new
+    /// schedule, the time at which it was added.
     pub last: Wall,
     /// Latest runs, oldest first.
     pub runs: VecDeque<ScheduledRun>,
@@ -68,10 +70,10 @@ pub struct Schedule {
 /// Run of a schedule, or consecutive planned times without a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ScheduledRun {
-    /// Planned time, the latest of several; for a run that a user requested, the time of the
-    /// request.
+    /// Planned time of the run, or the latest one if this record covers several. For a run that a
+    /// user started by hand, the time of the request.
     pub planned: Wall,
-    /// Number of planned times.
+    /// Number of planned times that this record covers; more than 1 only if missed or skipped.
     pub count: u32,
     pub state: RunState,
     /// Submitted task.
@@ -102,7 +104,7 @@ pub enum RunState {
 }
 
 impl SchedulePlan {
-    /// Returns `true` if `node` starts runs without a majority, as the survivor of two.
+    /// Returns `true` if `node` may start runs while it is the only survivor of a two-node cluster.
     #[must_use]
     pub fn runs_alone_on(&self, node: NodeId) -> bool {
         self.alone == AloneRule::Run && self.task.queue.job().is_none_or(|job| job.permits(node))
@@ -118,7 +120,7 @@ impl Schedule {
     /// Maximum number of recorded runs, enough for a month of nightly runs.
     pub const MAX_RECORDED_RUNS: usize = 30;
 
-    /// Returns the open task.
+    /// Returns the task of the run that is in progress, if any.
     #[must_use]
     pub fn open_task(&self) -> Option<u64> {
         self.runs.iter().find(|run| run.state == RunState::Running)?.task
@@ -137,7 +139,7 @@ impl Schedule {
         views
     }
 
-    /// Submits the task as the owner, and returns the id.
+    /// Submits the schedule's task in the name of its owner, and returns the task's id.
     pub(super) fn submit(
         &self,
         context: ApplyContext,
@@ -149,7 +151,8 @@ impl Schedule {
         let as_owner = ApplyContext { by: self.owner, ..context };
         let id = tasks.submit_one(as_owner, self.plan.task.clone())?;
 
-        // An abandoned run may continue on a lost node until its lease ends, so wait (P2).
+        // If the previous run's node was lost, that run may still be going until its lease ends at
+        // `held_until`. Runs must not overlap, so the new one waits until then.
         if held_until > context.clock {
             tasks.postpone(id, held_until);
         }
@@ -181,7 +184,7 @@ impl Schedule {
         self.record(ScheduledRun::new(planned, state));
     }
 
-    /// Records a run that was decided in an overlay, unless it is recorded already. Returns the
+    /// Merges a run that was decided in an overlay, unless it is recorded already. Returns the
     /// event to publish if the run failed or was missed.
     pub(super) fn enter(
         &mut self,
@@ -208,7 +211,8 @@ impl Schedule {
         event
     }
 
-    /// Decides whether to record the run of an overlay that submitted `task`.
+    /// Returns whether to record an overlay's run that has submitted `task`, and removes any record
+    /// that this run replaces.
     ///
     /// Both nodes may have decided the same planned time. The run whose task has not started is
     /// then discarded; if both have started, both are kept.
@@ -239,7 +243,7 @@ impl Schedule {
         true
     }
 
-    /// Decides whether to record planned times for which an overlay submitted no task.
+    /// Like `admit_with_task`, for an overlay's record that has no task, such as a missed run.
     fn admit_without_task(&mut self, run: &ScheduledRun) -> bool {
         let is_decided = run.planned <= self.last;
         if is_decided || run.state == RunState::Running {

@@ -24,6 +24,7 @@ pub enum SessionCommand {
         /// Round of the response; `None`: the current round.
         round: Option<u32>,
         agent: Name,
+        /// Number of the agent's instance, so that an outdated instance can be refused.
         epoch: Epoch,
         /// Response as JSON.
         response: String,
@@ -54,8 +55,9 @@ pub struct ParticipantResponse {
 }
 
 impl ParticipantResponse {
-    /// Returns `true` if `reporter` is the agent's own node, or if the agent's node signed the
-    /// response to the call with the idempotency key `key`. A failure needs no signature.
+    /// Returns `true` if the response can be trusted to come from the agent. Either `reporter` is
+    /// the agent's own node, or that node has signed the response. The signature covers the call's
+    /// idempotency `key`, so it cannot be reused for another call. A failure needs no signature.
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
         let ParticipantAnswer::Answered { epoch, node, response, signature } = &self.answer else {

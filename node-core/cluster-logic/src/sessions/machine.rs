@@ -2,8 +2,8 @@
 //!
 //! A session is one run of a protocol, such as a vote, by which agents, models and people reach a
 //! common result. This file passes each committed command to its session, whose rules are in
-//! `engine.rs`. A session that has ended is entered in the records of its participants, and is kept
-//! until newer sessions push it out (K5).
+//! `engine.rs`. When a session ends, the track records of its participants are updated. The session
+//! itself is kept until newer sessions push it out.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -53,7 +53,7 @@ pub struct SessionContext {
     pub actor: NodeId,
     /// Time by the clock of that node.
     pub at: Wall,
-    /// Cluster time in nanoseconds.
+    /// Raft clock in nanoseconds.
     pub clock: u64,
 }
 
@@ -109,7 +109,9 @@ impl Sessions {
         Ok(response)
     }
 
-    /// Brings the sessions and their questions to people into agreement, after a change of either.
+    /// Keeps sessions in step with the questions through which they ask people: passes answers on
+    /// to the sessions, and opens or withdraws questions as needed. Called after either has
+    /// changed.
     pub fn reconcile_questions(
         &mut self,
         context: SessionContext,
@@ -118,6 +120,7 @@ impl Sessions {
     ) {
         self.people.reconcile(context, &mut self.running, questions, events);
 
+        // A session's `step` is the revision at which it last changed.
         let has_changed = self.running.values().any(|session| session.step == context.revision);
         if has_changed {
             self.step = context.revision;

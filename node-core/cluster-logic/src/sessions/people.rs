@@ -1,9 +1,12 @@
-//! People as participants: each turn of a person is a question to people.
+//! Lets people take part in sessions.
 //!
-//! The log entry that opens a round asks the question, and the entry with the answer records the
-//! response. No node relays the response, so the rules for answering questions decide who may
-//! respond. After each change of sessions or questions, `reconcile` restores the rule that a
-//! question is open exactly while its session awaits the person (K7).
+//! A person cannot be called like an agent. So when a round needs a person's response (a *turn*),
+//! we open a question in the `questions` state machine, and the person answers it like any other
+//! question. The answer becomes the person's response within the same log entry. Because no node
+//! relays it, the rules about who may answer a question also decide who may respond.
+//!
+//! `reconcile` runs after each change to sessions or questions. It makes sure that a question is
+//! open exactly as long as its session waits for that person (invariant K7 in `sessions`).
 
 use std::collections::BTreeMap;
 
@@ -48,10 +51,12 @@ impl PersonTurns {
         questions: &mut Questions,
         events: &mut Vec<EventKind>,
     ) {
-        // Each outcome ends a turn, which may end the round and begin the next one.
+        // Recording one outcome may finish a round and begin the next, which makes some questions
+        // obsolete and calls for new ones. So we start over after each outcome until none is left.
         loop {
             self.withdraw_obsolete(sessions, questions, context, events);
 
+            // An outcome comes from a question that has ended, or else from a failure to ask one.
             let outcome = self
                 .take_ended(sessions, questions)
                 .or_else(|| self.ask_all(sessions, questions, context, events));
@@ -76,7 +81,7 @@ impl PersonTurns {
             }
 
             if let Some(asked) = questions.get(question) {
-                // Only the node that asked may withdraw a question.
+                // Only the node that asked may withdraw a question, so we act in its name.
                 let asker = ApplyContext { clock: context.clock, by: asked.by, at: context.at };
                 // An error means that the question has ended already, which is just as good.
                 let _ = questions.apply(asker, QuestionCommand::Withdraw { question }, events);
@@ -101,6 +106,8 @@ impl PersonTurns {
             && let Some(request) = sessions.get(&turn.session).and_then(Session::request)
         {
             let response = response_of(&request, answer).to_string();
+            // The epoch is a placeholder, because only agents have epochs. No signature is needed,
+            // because no other node has relayed the answer.
             ParticipantAnswer::Answered { epoch: Epoch(0), node: *by, response, signature: None }
         } else {
             ParticipantAnswer::Failed(ParticipantFailure::Silent)
@@ -180,6 +187,8 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         text: title.to_owned(),
         form: form_of(&request),
         agent: session.plan.requester.clone(),
+        // A question for a specific node needs only the worker role there. Otherwise, any operator
+        // may answer it.
         role: if node.is_some() { Role::Worker } else { Role::Operator },
         node,
         timeout_ms: remaining_ms.max(QuestionPlan::TIMEOUT_RANGE_MS.0),
@@ -246,7 +255,8 @@ fn response_of(request: &SessionRequest, answer: &str) -> Value {
         SessionRequest::Judge { .. } => json!({ "scores": answer }),
         SessionRequest::Solve { .. } | SessionRequest::Propose { .. } => answer,
         SessionRequest::Review { .. } => {
-            // The protocol refuses an objection without a text, and would drop the reviewer.
+            // A person may reject a text without saying why. The protocol would treat that as an
+            // invalid response and drop the reviewer, so we fill in a critique.
             if let Some(fields) = answer.as_object_mut()
                 && fields.get("accept") == Some(&Value::Bool(false))
             {

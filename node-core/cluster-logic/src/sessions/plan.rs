@@ -3,7 +3,7 @@
 //! The client that starts a session submits a [`SessionPlan`]: the protocol, the subject, the
 //! participants, the timeouts, and what to do if a participant fails. A *spare* is an agent that
 //! may stand in for a failed participant. The plan is stored in the Raft log, so its size is
-//! limited (K5).
+//! limited (invariant K5 in `sessions`).
 
 use std::collections::BTreeMap;
 
@@ -20,13 +20,14 @@ use crate::sessions::{AgentInstance, InvalidOption, Session, SessionError};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SessionPlan {
     pub protocol: String,
-    /// Subject, for participants and display; with `stored_subject`, only its beginning.
+    /// Question or task that the session is about. If `stored_subject` is set, this is only the
+    /// beginning of the text.
     pub subject: String,
     /// Options of the protocol as text, by name.
     pub options: BTreeMap<String, String>,
     /// Participants with their instance, if known; the order may decide ties.
     pub participants: Vec<(Name, Option<AgentInstance>)>,
-    /// Substitutes for failed participants, in order of use.
+    /// Agents that may stand in for failed participants, in order of use.
     pub spares: Vec<Name>,
     /// Timeout for a response in milliseconds.
     pub answer_timeout_ms: u64,
@@ -38,12 +39,13 @@ pub struct SessionPlan {
     pub on_failure: FailurePolicy,
     /// Maximum number of messages, sent and received; `None`: unlimited.
     pub messages: Option<u32>,
-    /// Priority, which determines the available capacity.
+    /// Priority, which decides whether the session may start when many others are running.
     pub priority: SessionPriority,
-    /// Requesting client on the starting node.
+    /// Client that asked for the session, on the node that starts it.
     pub requester: Option<Name>,
     pub tags: Vec<String>,
-    /// Field of knowledge, on which weights may depend.
+    /// Field of knowledge that the subject belongs to. In a weighted vote, participants with a
+    /// good record in this field count more.
     pub domain: Name,
     /// Models and people among the participants, by name. All other participants are agents.
     #[serde(default)]
@@ -53,11 +55,11 @@ pub struct SessionPlan {
     pub stored_subject: Option<StoredSubject>,
 }
 
-/// Participant that is no agent.
+/// Participant that is not an agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum ParticipantKind {
-    /// Language model of the cluster, which the steward asks.
+    /// Language model served by the cluster. The node that drives the session prompts it.
     Model { model: String },
     /// Person, who gets a question in each round.
     Person {
@@ -66,8 +68,8 @@ pub enum ParticipantKind {
     },
 }
 
-/// Returns the words for a participant: "the person at attic" for the person `person/attic`, and
-/// the name for a model or an agent.
+/// Returns how a participant is called in a sentence: "the person at attic" for the person
+/// `person/attic`, and simply the name for a model or an agent.
 pub(super) fn participant_label(name: &Name, kind: Option<&ParticipantKind>) -> String {
     match kind {
         Some(ParticipantKind::Person { node: None }) => "a person".to_owned(),
@@ -78,10 +80,10 @@ pub(super) fn participant_label(name: &Name, kind: Option<&ParticipantKind>) -> 
     }
 }
 
-/// Long subject in the content store.
+/// Reference to a subject that is too long for the Raft log, and is kept in the content store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredSubject {
-    /// Tree with the file [`Self::FILE`].
+    /// Id of a stored folder that contains the file [`Self::FILE`].
     pub content: ContentId,
     /// Length of the text in bytes.
     pub bytes: u64,
@@ -101,8 +103,8 @@ pub enum FailurePolicy {
     /// Continues without the participant.
     #[default]
     Continue,
-    /// Replaces a participant that has never answered by the next substitute; without a substitute,
-    /// the session continues. A person is never replaced.
+    /// Replaces the participant with the next spare, unless it has already answered in an earlier
+    /// round. If no spare is left, the session continues. A person is never replaced.
     Replace,
     /// Ends the session.
     Abort,
@@ -140,7 +142,7 @@ impl SessionPlan {
     pub const MAX_SUBJECT_BYTES: usize = 1_024;
     /// Maximum length of the name of a model in bytes, enough for the path of a file.
     pub const MAX_MODEL_BYTES: usize = 256;
-    /// Maximum number of substitutes.
+    /// Maximum number of spares.
     pub const MAX_SPARES: usize = 10;
     /// Maximum number of tags.
     pub const MAX_TAGS: usize = 8;
@@ -187,8 +189,9 @@ impl SessionPlan {
 
     /// Returns `true` if the session has a budget of tokens or credits.
     ///
-    /// A lost participant may have used up its part of the budget, so the question then goes
-    /// neither to a spare nor to the participant's next instance.
+    /// A participant that fails may already have spent its part of the budget, and asking again
+    /// could spend that part twice. So a session with a budget does not repeat the question, either
+    /// to a spare or to the restarted participant.
     #[must_use]
     pub fn has_budget(&self) -> bool {
         ["tokens", "credits"]
@@ -209,12 +212,13 @@ impl SessionPlan {
         matches!(self.kinds.get(participant), Some(ParticipantKind::Model { .. }))
     }
 
-    /// Returns the words for a participant in a sentence.
+    /// Returns how a participant is called in a sentence.
     pub(super) fn label_of(&self, participant: &Name) -> String {
         participant_label(participant, self.kinds.get(participant))
     }
 
-    /// Validates the plan, apart from the options of the protocol.
+    /// Validates the plan, apart from the protocol's options. `participant_range` is the minimum
+    /// and maximum number of participants that the protocol supports.
     pub(super) fn check(&self, participant_range: (usize, usize)) -> Result<(), SessionError> {
         let (min, max) = participant_range;
         self.check_counts(min, max.min(Session::MAX_PARTICIPANTS))?;
@@ -228,6 +232,7 @@ impl SessionPlan {
             return Err(SessionError::Option { option: "quorum_percent".to_owned(), problem });
         }
 
+        // Spares that could never be used are reported, rather than silently ignored.
         let may_replace = self.on_failure == FailurePolicy::Replace && !self.has_budget();
         if !may_replace && !self.spares.is_empty() {
             let option = "spares".to_owned();

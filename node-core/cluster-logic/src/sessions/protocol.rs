@@ -4,9 +4,9 @@
 //! and how their responses become a result. A *run* is the state of the protocol in one session. An
 //! *adviser* is a participant whose response is shown, but not counted.
 //!
-//! A new protocol is a module and a line in the list at the end. A change that would alter the
-//! result of running sessions requires a new protocol, since a session keeps the state machine and
-//! version of its start.
+//! To add a protocol, write a module and add it to the `protocols!` list below. Do not change an
+//! existing protocol in a way that alters its results: a running session must end under the rules
+//! it started with. Add a new protocol instead.
 
 mod allocation;
 mod contract_net;
@@ -82,8 +82,8 @@ pub(super) trait Protocol: Sized {
     /// Returns a note on a participant for display; may be empty.
     fn participant_note(&self, index: usize) -> String;
 
-    /// Returns `true` if the response agreed with the result; `None` if the comparison has no
-    /// meaning.
+    /// Returns whether the participant's response agreed with the result. Returns `None` if that
+    /// cannot be said, as for an abstention, or in a protocol that does not collect opinions.
     fn matches_result(&self, index: usize) -> Option<bool>;
 
     /// Returns `true` if the response of a participant is shown, but neither counted nor awaited.
@@ -92,12 +92,12 @@ pub(super) trait Protocol: Sized {
     }
 }
 
-/// Participants and their records.
+/// Information about the participants that a protocol gets when its run starts.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ParticipantTable<'a> {
     /// Names of the participants, by index.
     pub(super) agents: &'a [Name],
-    /// Records from earlier sessions.
+    /// Track record of each participant in earlier sessions.
     pub(super) history: &'a ParticipantHistory,
     pub(super) plan: &'a SessionPlan,
 }
@@ -113,8 +113,8 @@ impl ParticipantTable<'_> {
             .collect()
     }
 
-    /// Returns the indices of the advisers. If people take part, all models and agents only advise
-    /// (K8); otherwise there are no advisers.
+    /// Returns the indices of the advisers. If people take part, they decide, and all models and
+    /// agents only advise (invariant K8 in `sessions`). Otherwise there are no advisers.
     fn advisers(&self) -> Vec<usize> {
         let people = self.people();
         if people.is_empty() {
@@ -160,7 +160,7 @@ pub(super) struct RunResult {
     pub(super) result: Value,
 }
 
-/// Progress of a run for display: labelled amounts, and a threshold.
+/// Progress of a run for display, such as the votes for each option and the number needed to win.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct RunTally {
     /// Unit of the amounts, for display.
@@ -171,7 +171,7 @@ pub struct RunTally {
     pub threshold: Option<Threshold>,
 }
 
-/// Labelled amount.
+/// One line of a tally, such as an option with its number of votes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct TallyRow {
     pub label: String,
@@ -180,14 +180,14 @@ pub struct TallyRow {
     pub max: u64,
 }
 
-/// Labelled threshold.
+/// Amount that the rows of a tally are measured against, such as "more than half".
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Threshold {
     pub label: String,
     pub amount: u64,
 }
 
-/// Generates the protocol enum and the registry from the protocol types.
+/// Generates the `Run` enum, which forwards each call to its protocol, and the `PROTOCOLS` list.
 macro_rules! protocols {
     ($($name:ident($machine:ty)),* $(,)?) => {
         /// Run of a protocol.

@@ -1,4 +1,4 @@
-//! Requests of sessions in the form in which models and people get them.
+//! The question of a round, prepared for models and people.
 //!
 //! An agent gets the question of a round as a method call with a JSON body. A model needs a prompt
 //! instead, and a person needs a form. Both are built from a [`SessionRequest`], which is that same
@@ -15,35 +15,36 @@ use crate::sessions::Session;
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(tag = "method", content = "body")]
 pub enum SessionRequest {
-    /// Choice of an option.
+    /// Asks the participant to choose one of the options.
     #[serde(rename = "session.vote")]
     Vote { options: Vec<String> },
-    /// Degree of approval.
+    /// Asks how much the participant approves of the subject.
     #[serde(rename = "session.weigh")]
     Weigh {},
-    /// Answer to the subject.
+    /// Asks for the participant's own answer to the subject.
     #[serde(rename = "session.solve")]
     Solve {
-        /// `true` if the answer is compared with the other answers, word by word.
+        /// `true` if the answer should be short, because it is compared with the others word by
+        /// word.
         #[serde(default)]
         brief: bool,
     },
-    /// First text, or a revision of `proposal`.
+    /// Asks for a first text, or for a revision of `proposal` that addresses the `critiques`.
     #[serde(rename = "session.propose")]
     Propose { proposal: Option<String>, critiques: BTreeMap<String, String> },
-    /// Verdict on a text.
+    /// Asks the participant to accept a text or object to it.
     #[serde(rename = "session.review")]
     Review { proposal: String },
-    /// Scores of answers, which are given by number.
+    /// Asks for a score for each answer. The answers are keyed by number to hide their authors.
     #[serde(rename = "session.judge")]
     Judge { answers: BTreeMap<String, String> },
 }
 
 impl SessionRequest {
-    /// Votes of [`Self::Weigh`].
+    /// Possible answers to [`Self::Weigh`].
     pub const VOTES: [&str; 3] = ["approve", "neutral", "reject"];
 
-    /// Returns the texts that the request concerns besides the subject, each under a heading.
+    /// Returns the texts that the participant must read besides the subject, each under a heading.
     #[must_use]
     pub fn material(&self) -> Vec<String> {
         match self {
@@ -67,7 +68,8 @@ impl SessionRequest {
 }
 
 impl Session {
-    /// Returns the request of the current round; `None` in a protocol for agents alone.
+    /// Returns the request of the current round. Returns `None` if the protocol is only for agents,
+    /// because its methods have no variant in [`SessionRequest`].
     #[must_use]
     pub fn request(&self) -> Option<SessionRequest> {
         let question = self.run.question();

@@ -1,6 +1,6 @@
 //! Options of protocols and their text format.
 //!
-//! Each protocol of sessions declares its options, and users give their values as text, such as
+//! Each session protocol declares its options, and users give their values as text, such as
 //! `cpu=8, memory=64`. The texts are validated once, when the session starts, so the protocol can
 //! read them without handling errors.
 
@@ -13,7 +13,7 @@ use crate::sessions::{InvalidOption, SessionError};
 pub struct ProtocolOption {
     pub name: &'static str,
     pub kind: ProtocolOptionKind,
-    /// Default value; empty: none.
+    /// Default value; empty if the option has no default.
     pub default: &'static str,
     /// Description in one sentence.
     pub doc: &'static str,
@@ -34,16 +34,16 @@ pub enum ProtocolOptionKind {
     },
     /// Comma-separated texts.
     Texts {
-        /// Minimum number.
+        /// Minimum number of texts.
         min: usize,
-        /// Maximum number.
+        /// Maximum number of texts.
         max: usize,
     },
     /// Named amounts from 1 up, such as `cpu=8, memory=64`.
     Amounts {
-        /// Minimum number.
+        /// Minimum number of `name=amount` pairs.
         min: usize,
-        /// Maximum number.
+        /// Maximum number of pairs.
         max: usize,
         /// Maximum amount.
         max_amount: u64,
@@ -59,7 +59,7 @@ impl SessionOptions {
     ///
     /// # Errors
     ///
-    /// [`SessionError::Option`].
+    /// [`SessionError::Option`] if an option is unknown or has an invalid value.
     pub fn new(
         schema: &[ProtocolOption],
         requested: &BTreeMap<String, String>,

@@ -38,26 +38,27 @@ pub struct Session {
     pub deadline: u64,
     /// Current round, from 1.
     pub round: u32,
-    /// Purpose of the round.
+    /// Purpose of the round, such as "voting" or "judging".
     pub phase: String,
     /// Deadline of the round in cluster time.
     pub round_deadline: u64,
-    /// Deadline of the round for participants, by the clock of the node that started the round.
+    /// `round_deadline` as a wall-clock time, for the participants, who don't know the cluster
+    /// time. It is based on the clock of the node that started the round.
     pub answer_by: Wall,
     /// Participants, in the order of the plan.
     pub participants: Vec<Participant>,
-    /// Unused substitutes.
+    /// Agents that can still stand in for a failed participant.
     pub spares: VecDeque<Name>,
     /// Number of messages sent and received.
     pub messages: u32,
-    /// Revision of the last change.
+    /// Revision of the replicated state at which this session last changed.
     pub step: u64,
     /// Journal of events, in order.
     pub journal: Vec<JournalEntry>,
     /// End of the session; `None` while running.
     #[serde(with = "covey_types::wire::tagged")]
     pub end: Option<SessionEnd>,
-    /// Ratings of participants.
+    /// Feedback that has been given on the participants, which goes into their track records.
     pub assessed: BTreeMap<Name, SessionFeedback>,
     /// State of the protocol.
     pub(super) run: Run,
@@ -74,7 +75,7 @@ pub struct Participant {
     pub answered: bool,
 }
 
-/// Instance of an agent.
+/// Identifies one instance of an agent. A newer instance has a higher epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentInstance {
     pub node: NodeId,
@@ -119,7 +120,7 @@ pub enum ParticipantFailure {
 /// Journal entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JournalEntry {
-    /// Time by the clock of the proposing node.
+    /// Wall-clock time of the node that proposed the log entry.
     pub at: Wall,
     /// Cluster time in nanoseconds.
     pub clock: u64,
@@ -147,7 +148,7 @@ pub enum JournalEvent {
     },
     /// A participant failed.
     Failed { agent: Name, failure: ParticipantFailure },
-    /// A substitute replaced a participant.
+    /// The spare `by` replaced a failed participant.
     Replaced { agent: Name, by: Name },
     /// The session ended.
     Ended,
@@ -189,19 +190,21 @@ impl Session {
     /// Maximum length of a response in bytes, unless the protocol sets its own limit.
     pub const MAX_ANSWER_BYTES: usize = 1_024;
 
-    /// Returns the idempotency key for the calls of a round or another step, unique to the session.
+    /// Returns the idempotency key for calls to participants, so that a repeated call can be
+    /// recognized. `step` tells the session's calls apart; it is usually the round number.
     #[must_use]
     pub fn call_key(&self, step: impl fmt::Display) -> String {
         format!("session/{}/{}/{step}", self.id, self.at.0)
     }
 
-    /// Returns the key that determines the steward.
+    /// Returns the key from which all members work out which of them is the session's steward.
     #[must_use]
     pub fn steward_key(id: u64) -> String {
         format!("session/{id}")
     }
 
-    /// Returns the approximate size in bytes.
+    /// Returns the approximate size in bytes. The constants are rough allowances for the fields
+    /// that are not measured.
     #[must_use]
     pub fn size_estimate(&self) -> usize {
         let mut bytes = 2_000 + self.plan.subject.len() + self.participants.len() * 300;

@@ -1,5 +1,8 @@
-//! Answers that a round needs before its protocol may continue: a quorum of the voters, and a
-//! person if people are asked (K8).
+//! Decides whether enough participants have answered for a session to go on.
+//!
+//! The engine checks this before it lets the protocol take its next step. A round needs answers
+//! from a quorum of the voters. If it asks people, at least one of them must answer as well
+//! (invariant K8 in `sessions`).
 //!
 //! The voters are all participants except the advisers, whose answers are shown but not counted.
 
@@ -11,14 +14,14 @@ pub(super) enum Turnout {
     Reached,
     /// The missing answers may still arrive.
     Pending,
-    /// The missing answers cannot arrive any more.
+    /// The missing answers cannot arrive any more, so the session must end in this way.
     Missed(SessionEnd),
 }
 
 impl Session {
     /// Determines whether the current round has enough answers, or can still get them.
     pub(super) fn turnout(&self) -> Turnout {
-        // No number of models and agents makes up for the answer of a person (K8).
+        // If people were asked, one of them must answer, however many models and agents have.
         if !self.has_person_in(ParticipantState::Answered) {
             if self.has_person_in(ParticipantState::Awaited) {
                 return Turnout::Pending;
@@ -28,7 +31,8 @@ impl Session {
             }
         }
 
-        // A round may ask fewer participants than the quorum; it then needs all that were asked.
+        // Fewer voters than the quorum may have been asked so far: a review, for example, begins by
+        // asking only the proposer. In that case, it is enough that all of them have answered.
         let asked =
             self.count_voters(|voter| voter.answered || voter.state != ParticipantState::Idle);
         if self.answered() >= self.quorum().min(asked) {
@@ -52,6 +56,7 @@ impl Session {
             .collect()
     }
 
+    /// Returns `true` if at least one participant in `state` is a person.
     pub(super) fn has_person_in(&self, state: ParticipantState) -> bool {
         self.participants.iter().any(|participant| {
             participant.state == state && self.plan.is_person(&participant.agent)

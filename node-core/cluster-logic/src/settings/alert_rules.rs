@@ -1,4 +1,4 @@
-//! Alert rules of users, and their text format.
+//! User-defined alert rules, and their text format.
 //!
 //! Users write their own rules into a setting. The rule `late: agent worker queue > 100 for 30s`
 //! raises the alert `late` once the metric `queue` of the agent `worker` has been above 100 for 30
@@ -20,7 +20,8 @@ use crate::settings::{Names, parse_span, write_span};
 pub struct MetricRule {
     pub name: ShortName,
     pub subjects: RuleSubjects,
-    /// Name of the metric, kept as text because only a later version of Covey may know it.
+    /// Name of the metric. It is kept as text, because the rule may come from a node with a newer
+    /// version of Covey, which knows more metrics.
     metric: String,
     /// Raises an alert below the limit instead of above.
     pub below: bool,
@@ -29,7 +30,7 @@ pub struct MetricRule {
     pub after: Duration,
 }
 
-/// Subjects of a rule.
+/// The agents or nodes that a rule watches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RuleSubjects {
     /// Agents with matching names.
@@ -51,7 +52,7 @@ pub enum MetricRuleError {
     /// Two rules have the same name.
     #[error("two rules have the name {name}")]
     Repeated { name: ShortName },
-    /// A rule has the name of a rule of Covey.
+    /// A rule has the same name as a built-in rule.
     #[error("the name {name} belongs to a rule of Covey")]
     Reserved { name: ShortName },
     /// No such metric exists for the subjects.
@@ -66,7 +67,7 @@ impl MetricRule {
     /// Minimum length of an id prefix, which is the length that screens show.
     const MIN_ID_LEN: usize = 8;
 
-    /// Returns the kind of the subjects.
+    /// Returns whether the rule watches agents or nodes.
     #[must_use]
     pub fn subject_kind(&self) -> MetricSubject {
         match self.subjects {
@@ -82,6 +83,9 @@ impl MetricRule {
     }
 
     /// Returns the limit at which an alert clears: `margin` percent on the safe side of `limit`.
+    ///
+    /// For the rule `> 100` and a margin of 10, this is 90. The gap keeps a metric that hovers
+    /// around the limit from raising the alert again and again.
     #[must_use]
     pub fn clear_limit(&self, margin: u32) -> f32 {
         let percent = u8::try_from(margin).unwrap_or(u8::MAX);
@@ -89,7 +93,8 @@ impl MetricRule {
         if self.below { self.limit + distance } else { self.limit - distance }
     }
 
-    /// Returns `true` if the rule may apply to a subject; see also [`Self::covers_node`].
+    /// Returns `true` if the rule may apply to a subject. A rule for nodes matches every node here,
+    /// because the subject lacks the node's name; [`Self::covers_node`] gives the exact answer.
     #[must_use]
     pub fn covers(&self, subject: &Subject) -> bool {
         match &self.subjects {
@@ -126,9 +131,10 @@ impl MetricRules {
         self.0.iter().find(|rule| rule.name == name)
     }
 
-    /// Checks that the rule names are not reserved, and that the metrics exist. Both sets differ
-    /// between versions of Covey, so only the proposing node runs this check, not the state
-    /// machine.
+    /// Checks that no rule has the name of a built-in rule, and that the metrics exist.
+    ///
+    /// Built-in rules and metrics differ between versions of Covey. If the state machine ran this
+    /// check, nodes could disagree about a change. So only the node that proposes it checks.
     pub(super) fn check_names(&self) -> Result<(), MetricRuleError> {
         for rule in &self.0 {
             let name = rule.name;

@@ -55,8 +55,8 @@ impl AlertTarget {
         }
     }
 
-    /// Returns the destination for events and logs. A URL is cut down to its host, because the path
-    /// of a webhook and the topic of ntfy are credentials.
+    /// Returns the destination for events and logs. A URL is cut down to its host, because anyone
+    /// who knows a webhook's path or an ntfy topic can post to it.
     #[must_use]
     pub fn redacted(&self) -> String {
         match self {

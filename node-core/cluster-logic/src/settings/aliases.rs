@@ -1,4 +1,4 @@
-//! Further names for language models.
+//! Alternative names for language models.
 //!
 //! With the setting `models.aliases`, a program that asks for a fixed name such as `gpt-4o` gets a
 //! model that the cluster serves. This file reads and writes the text of that setting.

@@ -16,9 +16,9 @@ pub enum SettingsCommand {
         /// If given, the command is rejected unless the settings are still at this version.
         expected: Option<u64>,
     },
-    /// Restores an earlier version.
+    /// Restores the earlier version `to`. `expected` works as in `Change`.
     RollBack { to: u64, expected: Option<u64> },
-    /// Unsets all values.
+    /// Unsets all values. `expected` works as in `Change`.
     Reset { expected: Option<u64> },
 }
 

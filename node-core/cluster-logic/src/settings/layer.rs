@@ -62,7 +62,8 @@ impl SettingSources<'_> {
         })
     }
 
-    /// Returns the valid values set for this node, in order of precedence; the last takes effect.
+    /// Returns the valid values set for this node, from the lowest layer to the highest. The
+    /// default is not included.
     #[must_use]
     pub fn layers(&self, setting: &Setting) -> Vec<Resolved> {
         let key = setting.name();

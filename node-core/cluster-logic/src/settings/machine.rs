@@ -1,9 +1,10 @@
 //! State machine of the replicated settings.
 //!
 //! Every node applies the same commands from the Raft log to its [`Settings`]. A command first
-//! computes all new values aside, so that an error changes nothing (T1), and then records their
-//! difference from the current values as one version. Only the current values are stored in full:
-//! an earlier version is rebuilt by undoing the edits that came after it.
+//! works on a copy of the values, so that an error changes nothing (invariant T1 in `settings`).
+//! The differences between that copy and the current values, the *edits*, are then recorded as one
+//! version. Only the current values are stored in full: an earlier version is rebuilt by undoing
+//! the edits that came after it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -30,7 +31,7 @@ pub struct Settings {
 type ValueTexts = BTreeMap<(SettingTarget, Name), String>;
 
 impl Settings {
-    /// Maximum number of values over all targets.
+    /// Maximum number of values, for the cluster and all nodes together.
     pub const CAPACITY: usize = 2_000;
     /// Maximum number of changes in a command.
     pub const MAX_CHANGES: usize = 100;
@@ -42,7 +43,8 @@ impl Settings {
     /// Maximum length of a value in bytes, enough for about ten rate limits.
     pub const MAX_LEN: usize = 512;
 
-    /// Applies a command. `origin` must be later than the origin of every earlier command.
+    /// Applies a command. `origin.version` becomes the number of the new version, so it must be
+    /// higher than that of every earlier command.
     ///
     /// # Errors
     ///
@@ -94,7 +96,7 @@ impl Settings {
         self.values.get(&(target, key.clone()))
     }
 
-    /// Returns the differences between two versions: `old` in the first, `new` in the second.
+    /// Returns the edits that lead from version `from` to version `to`.
     ///
     /// # Errors
     ///
@@ -243,7 +245,8 @@ fn validate_value(
         return Err(SettingsError::Invalid { key: key.clone(), value: excerpt, problem });
     }
 
-    // An unknown key comes from a newer version of Covey, and is stored unchecked (T2).
+    // An unknown key comes from a newer version of Covey. We cannot check its value, but we store
+    // it, so that our state stays the same as that of the newer nodes (invariant T2 in `settings`).
     let Some(setting) = setting(key.as_str()) else { return Ok(value) };
     if setting.scope == SettingScope::Cluster && target != SettingTarget::Cluster {
         return Err(SettingsError::ClusterOnly { key: key.clone() });

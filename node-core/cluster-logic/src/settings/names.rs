@@ -56,7 +56,8 @@ impl FromStr for NamePattern {
             return Name::new(word).map(Self::Exact).map_err(|_no_name| NamePatternError);
         };
 
-        // A prefix is valid if a suffix can complete it to a name.
+        // A prefix such as `shop/` need not be a valid name itself. It only has to be the beginning
+        // of one, which we test by appending an arbitrary letter.
         let is_valid_prefix = prefix.is_empty() || Name::new(&format!("{prefix}x")).is_ok();
         if !is_valid_prefix {
             return Err(NamePatternError);

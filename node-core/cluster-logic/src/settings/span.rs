@@ -19,7 +19,8 @@ pub fn parse_span(text: &str) -> Option<Duration> {
     count.checked_mul(*unit_ms).map(Duration::from_millis)
 }
 
-/// Formats a duration in the largest unit that divides it, to the millisecond.
+/// Formats a duration in the largest unit that gives a whole number: 120 seconds become `2m`, but
+/// 90 seconds become `90s`. Fractions of a millisecond are dropped.
 #[must_use]
 pub fn write_span(span: Duration) -> String {
     let ms = span.saturating_millis();

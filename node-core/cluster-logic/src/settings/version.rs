@@ -24,7 +24,8 @@ pub struct StoredSetting {
 /// Version, author and time of a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeOrigin {
-    /// Version of the settings after the change: the revision of the cluster state.
+    /// Version of the settings after the change. This is the revision of the whole cluster state,
+    /// so version numbers increase, but have gaps.
     pub version: u64,
     /// Node whose user made the change.
     pub by: NodeId,

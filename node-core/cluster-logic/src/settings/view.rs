@@ -22,7 +22,7 @@ use crate::settings::{
 pub struct SettingView {
     pub key: String,
     pub topic: SettingTopic,
-    /// Name for people, of a few words.
+    /// Short name that is shown to users.
     pub title: String,
     /// Description in one sentence.
     pub description: String,
@@ -36,7 +36,7 @@ pub struct SettingView {
     pub layer: SettingLayer,
     /// All values set for this node, in order of precedence; the last takes effect.
     pub layers: Vec<SettingLayerView>,
-    /// Values set for single nodes.
+    /// Values set for individual nodes, including other nodes than this one.
     pub nodes: Vec<SettingLayerView>,
 }
 
@@ -92,7 +92,7 @@ pub enum SettingKindView {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct SettingLayerView {
     pub layer: SettingLayer,
-    /// Node, for a value replicated for a single node.
+    /// Node that the value was set for; `None` in all layers but `node`.
     pub node: Option<NodeId>,
     pub value: String,
     /// Node whose user set the value; `None` for a file.
@@ -156,7 +156,7 @@ impl SettingView {
     }
 }
 
-/// Returns the values of `setting` that are replicated for single nodes, whichever nodes these are.
+/// Returns the values of `setting` that are set for individual nodes, across the whole cluster.
 fn node_overrides(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerView> {
     let mut overrides = Vec::new();
     for (target, key, entry) in replicated.values() {

@@ -18,8 +18,8 @@ use super::{NewTask, OverlayTasks, Queue, StrategyKind, TaskValue, Tasks};
 pub enum TaskCommand {
     /// Submits tasks: either all are accepted, or none.
     Submit(Vec<NewTask>),
-    /// Assigns tasks to agents. Inadmissible assignments are skipped; the steward reads the started
-    /// attempts from the state.
+    /// Assigns tasks to agents. Assignments that no longer fit the state are skipped, so the
+    /// steward looks at the state afterwards to see which attempts have started.
     Assign {
         choices: Vec<TaskAssignment>,
         /// Maximum number of tasks in flight at one agent, over all queues.
@@ -33,7 +33,7 @@ pub enum TaskCommand {
     Withdraw {
         /// Task ids: either all are cancelled, or none.
         tasks: Vec<u64>,
-        /// Session that submitted the tasks; `None`: any session of the node.
+        /// Client session that submitted the tasks; `None` for any client of the node.
         session: Option<Name>,
     },
     /// Expires the tasks whose deadline has passed.
@@ -45,8 +45,8 @@ pub enum TaskCommand {
         /// New strategy; `None` restores the default.
         strategy: Option<StrategyKind>,
     },
-    /// Enters into the log the tasks that the proposing node accepted or ran in its overlay,
-    /// without a majority. A repetition has no effect.
+    /// Adds the tasks that the proposing node accepted or ran while it had no majority. The node
+    /// kept them in its *overlay*, a private copy of the state. Repeating this has no effect.
     MergeOverlay(OverlayTasks),
 }
 
@@ -84,20 +84,20 @@ pub struct TaskAssignment {
     /// Attempt number: the previous number plus one.
     pub attempt: u32,
     pub agent: Name,
-    /// Price of the attempt, if the task pays.
+    /// Price of the attempt; `None` for an unpaid task.
     pub price: Option<Price>,
 }
 
 /// Price of a successful attempt, and its payee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Price {
-    /// Node that ran the agent at the assignment: the owner of the node is paid.
+    /// Node on which the agent ran when it got the task. That node's owner is paid.
     pub to: NodeId,
     /// Amount in credits.
     pub amount: Credits,
 }
 
-/// End of an attempt.
+/// Report that an attempt has ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settlement {
     pub task: u64,
@@ -117,10 +117,10 @@ pub enum AttemptEnd {
     },
     /// The agent rejected the task: no other agent is asked.
     Failed { reason: String },
-    /// The agent ended before its response: another agent is asked next.
+    /// The agent stopped before it responded: another agent is asked next.
     Lost { reason: String },
-    /// No response arrived, and the agent may still handle the task: the same agent is asked next,
-    /// while it runs.
+    /// No response arrived, but the agent may still be working on the task. The same agent is asked
+    /// again, as long as it is running.
     Late { reason: String },
     /// The response does not match the JSON Schema of the task: another response is requested.
     SchemaMismatch { reason: String },
@@ -163,8 +163,8 @@ pub(super) fn shorten(mut reason: String) -> String {
 /// Response to a task command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TaskResponse {
-    /// Tasks were accepted, now or earlier under the same keys: ranges of ids as first id and
-    /// length, in the order of submission.
+    /// Ids of the accepted tasks in the order of submission, as `(first id, count)` ranges. A task
+    /// that was submitted before under the same idempotency key has its earlier id.
     Submitted(Vec<(u64, u32)>),
     /// Number of attempts that started or ended.
     AttemptsChanged(u32),
@@ -248,14 +248,14 @@ pub enum TaskError {
     /// Another session submitted the task: only that session or an operator may cancel the task.
     #[error("task {task} belongs to another session")]
     NotSubmitter { task: u64 },
-    /// Only queues with the auction strategy accept tasks that pay.
+    /// Only queues with the auction strategy accept paid tasks.
     #[error("the queue {queue} uses the strategy {strategy}, and only auctions pay for tasks")]
     NotByAuction {
         #[ts(type = "string")]
         queue: Queue,
         strategy: StrategyKind,
     },
-    /// The queue has open tasks that pay, which require the auction strategy: wait for their end,
+    /// The queue has open paid tasks, which require the auction strategy: wait for their end,
     /// or cancel them.
     #[error("{tasks} open tasks of {queue} pay, which requires the strategy auction")]
     PaysByAuction {

@@ -5,11 +5,13 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Moving average of latencies that weighs recent values more, and follows a higher value at once.
+/// Exponentially weighted moving average (EWMA) of latencies that jumps to any higher value at
+/// once.
 ///
 /// Follows the peak EWMA of Finagle's balancer (Twitter, `PeakEwma.scala`): a single slow response
-/// makes the agent unattractive at once, and the penalty decays with time. The weight of the old
-/// value is `τ / (τ + t)` instead of `exp(-t / τ)`, so all machines compute the same number.
+/// makes the agent unattractive at once, and the penalty decays with time. After a time `t`, the
+/// old value has the weight `τ / (τ + t)`. Finagle uses `exp(-t / τ)`, but that needs floating
+/// point, which could give different results on different machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeakEwma {
     /// Average in microseconds.
@@ -40,7 +42,8 @@ impl PeakEwma {
             let weighted_new = u128::from(latency_us) * elapsed / (u128::from(Self::TAU) + elapsed);
             let mean = weighted_old.saturating_add(u64::try_from(weighted_new).unwrap_or(u64::MAX));
 
-            // Both terms are rounded down, which must not take the mean below the smaller value.
+            // Both terms were rounded down, so their sum may end up below the new latency, which a
+            // true mean never could.
             self.us = mean.max(latency_us);
         }
 

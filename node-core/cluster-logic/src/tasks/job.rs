@@ -24,18 +24,18 @@ use super::{
     TaskPhase, TaskState, TaskValue, TaskView, Tasks,
 };
 
-/// Job.
+/// Job as the panel and the command line show it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
 pub struct JobView {
-    /// Number of the job, which is that of its task.
+    /// Id of the job, which is also its task id.
     pub job: u64,
     pub spec: JobSpec,
     pub state: TaskPhase,
     /// Computer that runs or ran the job.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
-    /// Name of the submission, if stated.
+    /// Name under which the job was submitted, if any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub name: Option<Name>,
     /// Submitting node.
@@ -44,7 +44,7 @@ pub struct JobView {
     pub at: Wall,
     /// Time from the submission to the end, or until now, in milliseconds.
     pub elapsed_ms: u64,
-    /// Result, unless evicted.
+    /// Result; absent before the job has completed, and after it was dropped to save space.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub result: Option<JobResult>,
     /// Reason why the job waits, or has no result.
@@ -53,12 +53,13 @@ pub struct JobView {
 }
 
 impl Task {
-    /// Time for which a scheduled run continues after its node last confirmed the assignment. It
-    /// outlasts a Wi-Fi dropout, and still lets the run restart elsewhere within two minutes of a
-    /// power cut.
+    /// Time for which a node may keep running a scheduled job after it last confirmed that the job
+    /// is still assigned to it. This is long enough to outlast a Wi-Fi dropout, and short enough
+    /// for the job to restart elsewhere within two minutes of a power cut.
     pub const RUN_LEASE: Duration = Duration::from_secs(75);
-    /// Time from the loss of a node until another node may get its run, in nanoseconds. It is the
-    /// lease plus 15 s, in which the node notices the expiry and ends the program.
+    /// Time for which we wait after losing a node before we give its scheduled job to another node,
+    /// in nanoseconds. This is the lease plus 15 s, so that the lost node has time to notice that
+    /// its lease has expired, and to stop the program.
     pub const RUN_HOLD: u64 = (Self::RUN_LEASE.as_secs() + 15) * 1_000_000_000;
 
     /// Returns the result of a completed job, unless evicted.
@@ -76,8 +77,8 @@ impl Task {
 }
 
 impl NewTask {
-    /// Returns the task that runs a job once, without another attempt after the loss of its node.
-    /// `owner` is the submitter of the task: the job runs on nodes that run programs of that user.
+    /// Creates the task for an ordinary job, which is not retried if its node is lost. `owner` is
+    /// the submitting node; the job runs only on nodes that accept programs from its user.
     ///
     /// # Errors
     ///
@@ -86,12 +87,13 @@ impl NewTask {
         Self::job_of_class(spec, owner, JobClass::Level(0))
     }
 
-    /// Returns the task that runs a job in `class`. The run of a schedule starts again on another
-    /// node after the loss of its node.
+    /// Creates the task for a job in `class`. A scheduled job gets several attempts, so that it
+    /// restarts elsewhere if its node is lost. Other jobs get one attempt by default.
     ///
     /// # Errors
     ///
-    /// See [`QueueError`]: outside level 0, a job with a requested node may have only four labels.
+    /// See [`QueueError`]. Any class but `Level(0)` takes up one word of the queue's name, so a job
+    /// that also requests a node may then have only four labels.
     pub fn job_of_class(
         spec: &JobSpec,
         owner: NodeId,
@@ -99,6 +101,8 @@ impl NewTask {
     ) -> Result<Self, QueueError> {
         Ok(Self {
             queue: Queue::Jobs(JobQueue::new(spec, owner, class)?),
+            // The timeout moves from the specification into the task, so that jobs which differ
+            // only in their timeout compare as equal in `successful_jobs`.
             payload: TaskPayload::Job(Box::new(JobSpec { timeout_ms: None, ..spec.clone() })),
             priority: TaskPriority::default(),
             ttl_ms: None,
@@ -117,7 +121,8 @@ impl NewTask {
         })
     }
 
-    /// Returns the timeout of an attempt in milliseconds, unless it is the maximum.
+    /// Returns the timeout that the submitter asked for, in milliseconds. A job without a timeout
+    /// is stored with the maximum, so the maximum is returned as `None`.
     #[must_use]
     pub fn stated_timeout_ms(&self) -> Option<u64> {
         if self.timeout_ms < Self::MAX_TIMEOUT_MS { Some(self.timeout_ms) } else { None }
@@ -142,6 +147,7 @@ impl JobView {
             job: id,
             spec,
             state,
+            // The "agent" of a job is the id of its node.
             node: agent.and_then(|agent| agent.as_str().parse().ok()),
             name: session,
             by,
@@ -171,14 +177,14 @@ impl Tasks {
         JobView::new(id, self.get(id)?, clock)
     }
 
-    /// Returns the nesting level of the jobs that the program of the job `parent` submits.
+    /// Returns the nesting level for jobs that are submitted from inside the job `parent`.
     #[must_use]
     pub fn level_within(&self, parent: u64) -> usize {
         1 + self.get(parent).map_or(0, |job| job.spec.queue.job_level())
     }
 
-    /// Counts for each node the running jobs whose class differs from the class of `queue`. These
-    /// jobs occupy none of the slots for the jobs of `queue`.
+    /// Counts for each node the running jobs whose class differs from the class of `queue`. Each
+    /// class has its own slots, so these jobs don't compete with the jobs of `queue`.
     pub(super) fn jobs_of_other_classes(&self, queue: &Queue) -> BTreeMap<&Name, u32> {
         let mut counts = BTreeMap::new();
         if !queue.is_job() {
@@ -202,7 +208,7 @@ impl Tasks {
         counts
     }
 
-    /// Returns the files that the open jobs of the submitter `node` need, each once.
+    /// Returns the input files of all open jobs that `node` has submitted, without duplicates.
     #[must_use]
     pub fn job_inputs(&self, node: NodeId) -> Vec<ContentId> {
         let mut files = BTreeSet::new();
@@ -231,8 +237,11 @@ impl Tasks {
             .map(|(_, jobs)| jobs)
     }
 
-    /// Returns for each of `jobs` the id of an equal job that has succeeded under the submission
-    /// name `name`, and whose result is still retained.
+    /// Finds out which of `jobs` have already succeeded in a submission called `name`, and so need
+    /// not run again.
+    ///
+    /// Returns one entry per job: the id of the identical earlier job, or `None` if there is no
+    /// such job or its result is no longer stored.
     #[must_use]
     pub fn successful_jobs(&self, name: &Name, jobs: &[NewTask]) -> Vec<Option<u64>> {
         let mut ids_by_spec = BTreeMap::new();

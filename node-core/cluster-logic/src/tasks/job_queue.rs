@@ -1,8 +1,9 @@
 //! Queues of jobs.
 //!
-//! Jobs with equal constraints on their node wait together, so a job without a suitable node holds
-//! back no other job. Like every queue, a queue of jobs has a text form that people read and type.
-//! It consists of *words*, one per constraint, such as `covey-run+from:0123456789abcdef+gpu=yes`.
+//! Jobs that require the same of their node share a queue. That way, a job that waits for a GPU
+//! does not block jobs that could run anywhere. Like every queue, a job queue has a text form that
+//! people read and type. It consists of *words*, one per requirement, such as
+//! `covey-run+from:0123456789abcdef+gpu=yes`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +27,8 @@ pub struct JobQueue {
     node: Option<NodePrefix>,
     /// Required labels.
     pub labels: BTreeMap<String, String>,
-    /// Isolation of the jobs, which a node must offer and may demand.
+    /// How strictly the jobs are sandboxed. A node must support this level, and may refuse jobs
+    /// that are not isolated enough.
     #[serde(default)]
     pub isolation: Isolation,
     /// Secrets that the node must be permitted to read.
@@ -41,18 +43,20 @@ pub enum JobClass {
     Level(usize),
     /// Run of a schedule.
     Scheduled(AloneRule),
-    /// Job of a map that no job submitted.
+    /// Part of a map, which runs one command for many inputs. If the map was itself started from
+    /// inside a job, its jobs use `Level` instead.
     Map,
 }
 
-/// Behaviour of a schedule in a cluster of two computers, on the one that remains without a
-/// majority after the other is lost.
+/// What a schedule does when one of two computers is lost, which leaves the other computer alone
+/// and without a majority.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS,
 )]
 #[serde(rename_all = "snake_case")]
 pub enum AloneRule {
-    /// Runs start. If the two computers have only lost each other, a run may start on both.
+    /// Runs still start. If only the connection between the computers is down, a run may start on
+    /// both.
     #[default]
     Run,
     /// Runs wait for a majority, and never start on both computers.
@@ -71,11 +75,11 @@ impl From<NodeId> for NodePrefix {
 }
 
 impl JobQueue {
-    /// Word in the text of every queue of jobs. No task of an agent may require it as a capability.
+    /// Word that marks a queue as a job queue. It therefore cannot be used as a capability.
     pub const WORD: &str = "covey-run";
-    /// Word of a queue of confined jobs.
+    /// Word that marks sandboxed jobs.
     const CONFINED: &str = "confined";
-    /// Word of a queue of confined jobs that get paths of their computer.
+    /// Word that marks sandboxed jobs with access to some paths on their computer.
     const CONFINED_WITH_PATHS: &str = "confined-with-paths";
 
     /// Returns the queue of a job.
@@ -217,7 +221,8 @@ impl Queue {
         }
     }
 
-    /// Returns the rule of the schedules whose runs are in this queue; `None` for other queues.
+    /// Returns what the scheduled jobs in this queue do without a majority; `None` if this is not a
+    /// queue of scheduled jobs.
     #[must_use]
     pub fn alone_rule(&self) -> Option<AloneRule> {
         match self.job()?.class {
@@ -226,8 +231,9 @@ impl Queue {
         }
     }
 
-    /// Returns `true` if a job of this queue needs a lease: it is the run of a schedule, and may
-    /// start again on another node. See [`Task::RUN_LEASE`](super::Task::RUN_LEASE).
+    /// Returns `true` for scheduled jobs that are not tied to one node. Such a job restarts
+    /// elsewhere if its node is lost, so the node may run it only while it holds a lease. See
+    /// [`Task::RUN_LEASE`](super::Task::RUN_LEASE).
     #[must_use]
     pub fn is_leased(&self) -> bool {
         let Some(jobs) = self.job() else { return false };
@@ -236,8 +242,9 @@ impl Queue {
 
     /// Returns the nesting level of the jobs of this queue.
     ///
-    /// Each node has one job slot per CPU for every level. A job waits only for jobs at deeper
-    /// levels, so those at the deepest level always end, and no deadlock arises.
+    /// A job often submits other jobs and waits for them. If all jobs shared the same slots, the
+    /// waiting parents could fill them all, and their children would never start. So each node has
+    /// one slot per CPU for every level.
     #[must_use]
     pub fn job_level(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {

@@ -15,7 +15,7 @@ pub enum TaskPayload {
     /// Call to an agent.
     Call {
         method: String,
-        /// Parameters as JSON; empty for none, and after the end of the task.
+        /// Parameters as JSON; empty if there are none. Cleared when the task ends, to save space.
         params: String,
     },
     /// Command that a node runs. The timeout is stored in the task instead, so that jobs which
@@ -28,7 +28,7 @@ pub enum TaskPayload {
 pub enum TaskValue {
     /// Response of an agent, as JSON.
     Response(String),
-    /// End of the program of a job, with any exit code.
+    /// Result of a job whose program has exited, successfully or not.
     Job(#[serde(with = "binary::result")] Box<JobResult>),
 }
 
@@ -45,10 +45,11 @@ pub enum TaskFailure {
     #[error("{failures} attempts failed, the last: {last}")]
     OutOfAttempts {
         failures: u32,
-        /// Reason of the last attempt.
+        /// Reason why the last attempt failed.
         last: String,
     },
-    /// The job ran in an overlay, and the Raft log has given its id to another task.
+    /// The job was started while its node had no majority, and the other node gave the same id to
+    /// another task meanwhile. See `overlay_tasks.rs`.
     #[error("the other computer gave its number to another job")]
     Renumbered,
 }
@@ -63,7 +64,7 @@ impl TaskPayload {
         }
     }
 
-    /// Returns the method for lists of tasks: `run` for a job.
+    /// Returns the method name to show in task lists, which is `run` for a job.
     #[must_use]
     pub fn method(&self) -> &str {
         match self {

@@ -29,7 +29,7 @@ pub enum NoCandidate {
     /// work by auction.
     #[error("none of the {agents} suitable agents bids")]
     NoBids { agents: u32 },
-    /// All asks exceed the maximum price: pay more, or wait until an agent is less busy.
+    /// All agents ask for more than the maximum price: pay more, or wait until one is less busy.
     #[error("the lowest ask is {lowest_ask} credits, and the maximum price is {max_price}")]
     TooExpensive {
         lowest_ask: Credits,
@@ -47,7 +47,7 @@ pub struct Pool {
     /// Agents by slot; `None` marks a slot that is free for reuse.
     members: Vec<Option<PoolMember>>,
     names: BTreeMap<Name, PoolSlot>,
-    /// Number of choices so far.
+    /// Number of assignments so far. Serves as a clock that tells which agent was chosen when.
     turn: u64,
 }
 
@@ -105,7 +105,8 @@ impl Pool {
         };
         let Some(member) = self.member_mut(slot) else { return };
 
-        // A new agent must reach the strategy even if its state equals the initial default.
+        // We skip the update if nothing has changed. But a new agent starts out with default
+        // values, and the strategy must learn about it even if its real values are the same.
         let is_new = member.turn == 0 && member.assigned == 0;
         if member.worker != worker || is_new {
             member.worker = worker;
@@ -128,7 +129,8 @@ impl Pool {
         });
     }
 
-    /// Selects the agent for the next task; the task is in flight at this agent from now on (W4).
+    /// Selects the agent for the next task. The task counts towards that agent's load at once, so
+    /// that a burst of tasks is spread out (invariant W4 in `tasks`).
     ///
     /// # Errors
     ///
@@ -154,7 +156,10 @@ impl Pool {
     }
 
     /// Assigns a task to the agent `name` without consulting the strategy, because that agent may
-    /// still be handling the task. Returns `None` if `name` is not in the pool.
+    /// still be handling the task.
+    ///
+    /// Returns `None` if the agent has left the pool, in which case the caller may choose another.
+    /// An error means that the agent is there but busy, so the task has to wait for it.
     ///
     /// # Errors
     ///
@@ -181,7 +186,8 @@ impl Pool {
     /// Assigns a task to the agent `name` if that agent has room, and is about as free as the least
     /// loaded agent. Returns `None` otherwise, or if the strategy is not `least_loaded`.
     pub(super) fn assign_if_equally_free(&mut self, name: &Name) -> Option<Name> {
-        /// Difference of the CPU usage that counts like one task in flight, in percent.
+        /// Difference in CPU usage, in percentage points, up to which two nodes count as equally
+        /// busy. `least_loaded` weighs this much CPU like one task.
         const CPU_TOLERANCE: u32 = 25;
 
         let (slot, preferred) = self.find(name)?;
@@ -204,8 +210,10 @@ impl Pool {
 
     /// Runs `choose` with some agents excluded.
     ///
-    /// The agents in `unable` are excluded unless no other agent is in the pool. `agent_to_avoid`
-    /// is excluded if another agent could take a task now or later.
+    /// `unable` lists the agents that have reported that they cannot do the task. They are
+    /// excluded, unless that would leave no agent at all. `agent_to_avoid` has failed the last
+    /// attempt. It is excluded if another agent could take the task, even if that means waiting for
+    /// a free slot.
     ///
     /// # Errors
     ///
@@ -263,7 +271,8 @@ impl Pool {
             return NoCandidate::NoSuitableAgent;
         }
 
-        // In an auction, the limits are to blame only if there are bidders and all agents are full.
+        // If an auction finds no winner although some agent has room, the problem is a lack of
+        // bids rather than overload. The same goes if no agent bids at all.
         let has_free_agent = self.workers().any(|(_, worker)| self.limits.admit(worker));
         let has_bidders = self.workers().any(|(_, worker)| worker.bid.is_some());
         if self.kind == StrategyKind::Auction && (has_free_agent || !has_bidders) {

@@ -85,14 +85,15 @@ impl Capabilities {
     }
 }
 
-/// Returns the distinct words, if they are within the bounds of a queue.
+/// Sorts and deduplicates a queue's words, and checks their number, length and characters.
 pub(super) fn checked_words<T: AsRef<str>>(words: &[T]) -> Result<BTreeSet<&str>, QueueError> {
     let words: BTreeSet<&str> = words.iter().map(AsRef::as_ref).collect();
     let is_job = words.contains(JobQueue::WORD);
 
     let mut count = 0;
     for word in &words {
-        // The secrets of a job are exempt, because the size of the job limits them already.
+        // Words that name a job's secrets don't count towards these limits. They are already
+        // bounded by the maximum size of a job.
         if is_job && JobQueue::secret_of(word).is_some() {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Agents in the order of preference of a strategy.
+//! Keeps agents sorted by how much a strategy prefers them.
 //!
 //! Most strategies give each agent a rank and choose the agent with the lowest rank. Every
 //! assignment changes a rank, so the order is kept up to date instead of being sorted for each
@@ -13,7 +13,7 @@ use super::PoolSlot;
 pub(super) struct RankedSlots<R> {
     /// Ranked slots, the lowest rank first.
     order: BTreeSet<(R, PoolSlot)>,
-    /// Rank of each slot, by which its entry in `order` is found; `None` if it has no entry.
+    /// Current rank of each slot, which we need to find its entry in `order`; `None` if unranked.
     ranks: Vec<Option<R>>,
 }
 

@@ -20,7 +20,7 @@ pub struct TaskRecord {
     pub failed: u64,
     /// Latency per task; `None` before the first completed task.
     pub latency: Option<PeakEwma>,
-    /// Time between ends of tasks.
+    /// Throughput, as the mean busy time per completed task.
     pub pace: CompletionInterval,
     /// Raft clock of the last assignment or end of a task.
     pub last: u64,
@@ -40,8 +40,8 @@ impl TaskRecord {
         self.last = clock;
     }
 
-    /// Returns the mean time between two ends of tasks under load, in microseconds; `None` before
-    /// the first end.
+    /// Returns the agent's mean busy time per task in microseconds; `None` if no attempt has ended
+    /// yet. The estimate shrinks while the agent is idle, so that a slow agent gets another chance.
     #[must_use]
     pub fn interval_us(&self, clock: u64) -> Option<u64> {
         let idle = if self.in_flight == 0 { clock.saturating_sub(self.last) } else { 0 };

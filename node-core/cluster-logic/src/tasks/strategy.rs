@@ -3,8 +3,8 @@
 //! The pool of a queue tells its [`TaskStrategy`] which agents may take a task, and asks it to
 //! choose among them. Load limits are the concern of the pool alone.
 //!
-//! A strategy is one file in `strategy`, and one line in the list below; the name in the API, the
-//! command line and the panel, and the description, follow from that line.
+//! To add a strategy, write a file in `strategy/` and add a line to the list below. The API, the
+//! command line and the panel all take its name and description from there.
 
 use std::fmt;
 
@@ -22,8 +22,8 @@ pub struct CandidateState<'a> {
     pub worker: &'a AgentWorker,
     /// Number of assigned tasks since the agent entered the pool.
     pub assigned: u64,
-    /// Number of the last choice of this agent: among equals, the least recently chosen agent comes
-    /// first.
+    /// When this agent was last chosen, counted in the pool's assignments; 0 if never. Strategies
+    /// break ties by the lowest `turn`, so that equal agents take turns.
     pub turn: u64,
 }
 
@@ -38,8 +38,8 @@ pub trait TaskStrategy: fmt::Debug + Send {
     /// Returns the agent for the next task; `None` if no agent is available.
     fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot>;
 
-    /// Returns the agent and the price of a task with the maximum price `max_price`. By default no
-    /// agent bids, because the Raft log accepts tasks that pay only under the auction strategy.
+    /// Holds an auction for a paid task that may cost up to `max_price`. Only the auction strategy
+    /// overrides this, because queues with other strategies don't accept paid tasks.
     fn award(&mut self, max_price: Credits) -> Award {
         let _ = max_price;
         Award::NoBids
@@ -51,7 +51,7 @@ pub trait TaskStrategy: fmt::Debug + Send {
 pub enum Award {
     /// An agent won.
     Won { slot: PoolSlot, price: Credits },
-    /// All asks exceed the maximum price.
+    /// All agents ask for more than the maximum price.
     TooExpensive { lowest_ask: Credits },
     /// No agent bids.
     NoBids,

@@ -38,7 +38,7 @@ pub struct NewTask {
     pub attempts: u32,
     /// Idempotency key of the submission; `None` once the task is accepted.
     pub key: Option<RequestKey>,
-    /// Submitting session, as named by the node.
+    /// Name of the client session that submitted the task, as given by its node.
     pub session: Option<Name>,
     /// Payment; `None`: unpaid.
     pub pay: Option<Pay>,
@@ -117,26 +117,26 @@ pub struct Task {
     pub failures: u32,
     /// Number of attempts whose response did not match the schema.
     pub schema_mismatches: u32,
-    /// Constraint on the agent of the next attempt.
+    /// Agent that the next attempt should go to, or should avoid.
     pub prefers: Option<Preference>,
     /// Prices by attempt number, for the attempts that may still succeed. After the completion,
     /// only the price of the successful attempt is left.
     pub prices: BTreeMap<u32, Price>,
     pub state: TaskState,
-    /// Agents that cannot do the open task.
+    /// Agents that have reported that they cannot do this task.
     pub unable: BTreeSet<Name>,
-    /// Raft clock until which a lost node may still run the task under its lease; 0 if there is no
-    /// such lease.
+    /// Set when the node that runs a scheduled job becomes unreachable. That node may keep running
+    /// the job until this Raft clock, so no other node may start it earlier. 0 otherwise.
     pub held_until: u64,
 }
 
-/// Constraint on the agent of the next attempt.
+/// Agent that the next attempt should go to, or should avoid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Preference {
     /// Same agent as before, as long as it runs. That agent may still be handling the task, and
     /// another agent would repeat the work.
     Same(Name),
-    /// Another agent, if available.
+    /// Any agent but this one, if another is available.
     Other(Name),
 }
 
@@ -181,7 +181,8 @@ pub enum TaskEnd {
     Cancelled,
 }
 
-/// Order of waiting tasks: by priority, then by deadline, then by age.
+/// Sort key of a waiting task: `(priority, deadline, id)`. The highest priority comes first, then
+/// the earliest deadline, then the oldest task.
 pub(super) type Urgency = (Reverse<TaskPriority>, u64, u64);
 
 impl Task {
@@ -250,8 +251,8 @@ impl Task {
         self.spec.size() + state_size
     }
 
-    /// Returns the price of the last attempt that may still succeed, for another attempt with the
-    /// same agent.
+    /// Returns the most recently agreed price. A retry with the same agent reuses that price
+    /// instead of holding a new auction.
     pub(super) fn last_price(&self) -> Option<Credits> {
         self.prices.values().next_back().map(|price| price.amount)
     }

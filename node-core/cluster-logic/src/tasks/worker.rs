@@ -21,10 +21,9 @@ pub struct AgentWorker {
     pub in_flight: u32,
     /// Latency per task in microseconds; `None` before the first completed task.
     pub latency_us: Option<u64>,
-    /// Mean time between two ends of tasks under load, in microseconds; `None` before the first
-    /// end.
+    /// Mean busy time per task in microseconds; `None` until an attempt has ended.
     pub pace_us: Option<u64>,
-    /// Number of capabilities beyond those of the queue.
+    /// Number of capabilities that the agent has beyond those that the queue requires.
     pub extra_capabilities: u32,
     /// Load of the node; `None` if unknown.
     pub node_load: Option<NodeLoad>,
@@ -35,7 +34,7 @@ pub struct AgentWorker {
     pub room: Option<u32>,
 }
 
-/// Price of a node for the work of its agents.
+/// Price that a node charges for its agents' work.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bid {
     pub node: NodeId,
@@ -53,14 +52,14 @@ pub struct NodeLoad {
 }
 
 impl AgentWorker {
-    /// Returns the agent with its room increased by `other_class_jobs`. These jobs count as in
-    /// flight, but occupy no slot of this queue's class.
+    /// Raises `room` by the number of jobs that the node runs in other job classes. Each class has
+    /// its own slots, but `in_flight` counts the jobs of all classes, so we make up for that here.
     pub(super) fn with_extra_room(self, other_class_jobs: u32) -> Self {
         Self { room: self.room.map(|room| room.saturating_add(other_class_jobs)), ..self }
     }
 
-    /// Returns the agent with the CPU usage of its node capped at the limit. The node then counts
-    /// as busy, and is still admitted.
+    /// Caps the node's CPU usage at the limit. A strategy still sees the node as busy, but the CPU
+    /// limit no longer rules it out.
     pub(super) fn within_cpu_limit(mut self, limits: LoadLimits) -> Self {
         if let Some(load) = &mut self.node_load {
             load.cpu_percent = load.cpu_percent.min(limits.cpu_percent);
@@ -68,8 +67,10 @@ impl AgentWorker {
         self
     }
 
-    /// Returns the price of one more task: the ask for the time until its completion, after the
-    /// tasks in flight. `None` without a bid, or before the first measurement.
+    /// Returns the price of one more task; `None` without a bid, or before the first measurement.
+    ///
+    /// The price covers the time until that task would be done, including the wait for the tasks
+    /// in flight. A busy agent is therefore more expensive than an idle one.
     #[must_use]
     pub fn task_price(&self) -> Option<Cost> {
         let bid = self.bid?;
@@ -81,7 +82,7 @@ impl AgentWorker {
 }
 
 impl NodeLoad {
-    /// Converts a load to percentages of a machine with these CPUs and this memory in MiB.
+    /// Converts a machine's load to percentages of its total CPUs and memory.
     #[must_use]
     pub fn from_machine_load(load: MachineLoad, cpus: u16, memory_mib: u32) -> Self {
         let used_percent = u64::from(load.used_mib) * 100 / u64::from(memory_mib.max(1));

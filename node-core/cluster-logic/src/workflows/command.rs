@@ -1,4 +1,4 @@
-//! Commands of workflows, and their errors.
+//! Workflow commands, and their errors.
 //!
 //! Commands only start and cancel workflows. Progress needs no command, because it follows from
 //! the log entries that end the workflow's tasks.
@@ -14,20 +14,20 @@ use super::WorkflowPlan;
 pub enum WorkflowCommand {
     /// Starts a workflow. An ended workflow of the same name is replaced.
     Start { name: Name, plan: Box<WorkflowPlan> },
-    /// Stops the running steps, then undoes all effects.
+    /// Stops the running steps, and then undoes what the workflow has done so far.
     Cancel { name: Name },
-    /// Cancels a workflow that the proposing node started.
+    /// Like `Cancel`, but allowed only for a workflow that the proposing node started.
     Withdraw { name: Name },
 }
 
-/// Error of a command of workflows; nothing changed.
+/// Error of a workflow command; nothing has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum WorkflowError {
-    /// A workflow with the name runs: wait for its end, or choose another name.
+    /// A workflow with this name is still running: wait for it, or choose another name.
     #[error("a workflow named {name} runs already")]
     Running { name: Name },
-    /// The workflow is unknown, or was evicted.
+    /// The workflow is unknown, or ended so long ago that it has been dropped.
     #[error("there is no workflow {name}")]
     Unknown { name: Name },
     /// The workflow has ended: there is nothing to cancel.
@@ -49,7 +49,7 @@ pub enum WorkflowError {
     /// Another node started the workflow: an operator may cancel it.
     #[error("another computer started the workflow {name}")]
     NotStarter { name: Name },
-    /// Too many workflows of this node run: wait until some end.
+    /// This node has too many workflows running: wait until some end.
     #[error("{capacity} workflows of this computer run already, the maximum")]
     OwnerFull {
         /// Maximum number of running workflows of a node.

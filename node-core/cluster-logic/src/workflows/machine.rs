@@ -22,7 +22,7 @@ use crate::tasks::{ApplyContext, Task, Tasks};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Workflows {
     workflows: BTreeMap<Name, Workflow>,
-    /// Open tasks, with their workflows.
+    /// Maps the id of each task that a workflow waits for to that workflow's name.
     open: BTreeMap<u64, Name>,
     /// Workflows that could not submit their next tasks because the task table was full.
     stalled: BTreeSet<Name>,
@@ -58,7 +58,8 @@ impl Workflows {
                 let workflow = Workflow::new(name.clone(), context, *plan, steps);
                 self.workflows.insert(name.clone(), workflow);
 
-                // Even without a change, the update begins the first steps.
+                // There is nothing to change yet. We call `update` because it also advances the
+                // workflow, which begins its first steps.
                 self.update(&name, context, tasks, events, |_, _| {});
             }
             WorkflowCommand::Withdraw { name }
@@ -102,8 +103,8 @@ impl Workflows {
         Ok(())
     }
 
-    /// Advances the workflows whose tasks have ended, and retries the stalled ones. `candidates`
-    /// contains all tasks that may have ended.
+    /// Advances the workflows whose tasks have ended, and retries those that were stalled by a full
+    /// task table. `candidates` are the ids of all tasks that this log entry may have ended.
     pub fn settle(
         &mut self,
         context: ApplyContext,
@@ -115,8 +116,8 @@ impl Workflows {
             return;
         }
 
-        // The end of any task makes room, so stalled workflows try again without an end of their
-        // own.
+        // Any task that ends frees up room in the task table. So we update every stalled workflow,
+        // even if none of its own tasks has ended.
         let mut ended_by_workflow: BTreeMap<Name, Vec<u64>> = BTreeMap::new();
         for name in &self.stalled {
             ended_by_workflow.insert(name.clone(), Vec::new());
@@ -150,8 +151,8 @@ impl Workflows {
         self.workflows.values()
     }
 
-    /// Applies `change` to a running workflow, advances the workflow, and records its new tasks and
-    /// its end.
+    /// Applies `change` to a running workflow, and advances the workflow as far as possible. Then
+    /// records the tasks that it has submitted, and emits an event if it has ended.
     fn update(
         &mut self,
         name: &Name,

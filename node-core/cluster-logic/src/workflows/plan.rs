@@ -1,4 +1,4 @@
-//! Steps of a workflow, and their checks.
+//! The plan of a workflow, and its validation.
 //!
 //! A plan describes what a workflow is to do, and does not change while the workflow runs. A step
 //! *needs* the steps that it lists, and also the steps that its condition or its references
@@ -28,29 +28,29 @@ pub struct WorkflowPlan {
 /// Step of a workflow.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepPlan {
-    /// Task without key and payment, whose parameters may contain references.
+    /// Task to run. It may contain references, but no idempotency key and no payment.
     pub task: NewTask,
-    /// Task that removes the effect.
+    /// Task that reverts this step if the workflow fails or is cancelled.
     pub undo: Option<NewTask>,
     /// Steps that must end before this one begins, in addition to those that it refers to.
     pub needs: BTreeSet<String>,
     pub condition: Option<StepCondition>,
-    /// List as JSON, for each element of which the step runs.
+    /// List as JSON. If set, the step runs once for each element.
     pub each: Option<String>,
-    /// Number of further tasks after a failure.
+    /// Number of times that the task is submitted again after a failure.
     pub retries: u32,
 }
 
-/// Condition of a step; without one, the steps that it needs must not fail.
+/// Condition under which a step runs. A step without one runs unless a step it needs has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StepCondition {
     /// The named step succeeded.
     Succeeded(String),
     /// The named step failed.
     Failed(String),
-    /// The value of a reference is this text.
+    /// `(reference, text)`: the referenced value equals the text, as in `build.exit == 0`.
     Equal(String, String),
-    /// The value of a reference is another text.
+    /// `(reference, text)`: the referenced value differs from the text.
     Unequal(String, String),
 }
 
@@ -70,8 +70,11 @@ impl WorkflowPlan {
         self.steps.values().flat_map(StepPlan::tasks).any(|task| task.queue.is_job())
     }
 
-    /// Prepares the tasks of all steps for signing: gives each task the name of its workflow, and
-    /// returns it with the terms under which the workflow may fill it in and start it.
+    /// Prepares all tasks for signing, and labels them with the workflow's name.
+    ///
+    /// Tasks are signed before the workflow starts, when their references have no values yet. So
+    /// each task comes with `JobTerms`, which say what may be filled in later, and how often the
+    /// job may start.
     pub(crate) fn templates(&mut self, workflow: &Name) -> Vec<(&mut NewTask, JobTerms)> {
         let names: BTreeSet<String> = self.steps.keys().cloned().collect();
 
@@ -127,7 +130,7 @@ impl WorkflowPlan {
         Ok(runs)
     }
 
-    /// Checks the number of steps, and their total size (E5).
+    /// Checks the number of steps, and their total size.
     fn check_size(&self) -> Result<(), String> {
         let count = self.steps.len();
         if !(1..=Self::MAX_STEPS).contains(&count) {
@@ -142,7 +145,7 @@ impl WorkflowPlan {
         Ok(())
     }
 
-    /// Checks a step, and returns all steps that end before it begins.
+    /// Checks a step, and returns the steps that it needs.
     fn check_step(
         &self,
         name: &str,
@@ -194,7 +197,8 @@ impl WorkflowPlan {
                 continue;
             }
 
-            // Without a dot, the name may be a shell variable, unless a step has that name.
+            // `${build.stdout}` always means a step. A plain `${HOME}` may be a shell variable, so
+            // it counts only if there is a step with that name.
             if reference.contains('.') || self.steps.contains_key(dependency) {
                 needs.insert(dependency.to_owned());
             }

@@ -1,4 +1,4 @@
-//! References to values of earlier steps in the texts of a step: `${NAME.path.to.field}`.
+//! References such as `${build.stdout}`, through which a step uses the results of earlier steps.
 //!
 //! The task in a plan is a *template*. Its references are found when the plan is checked, because
 //! they are dependencies, and are *filled* with values when the step begins. The submitter can sign
@@ -14,7 +14,8 @@ use crate::tasks::{JobTerms, TaskPayload};
 /// Name of the current element in a step that runs for each element of a list.
 pub const ITEM: &str = "item";
 
-/// Returns the step, or [`ITEM`], and the path of a reference.
+/// Splits a reference into its step name (or [`ITEM`]) and the path within that value:
+/// `scan.files.0` becomes `("scan", "files.0")`. The path is empty if there is no dot.
 pub(super) fn split(reference: &str) -> (&str, &str) {
     reference.split_once('.').unwrap_or((reference, ""))
 }
@@ -34,7 +35,8 @@ pub(super) fn is_name_char(c: char) -> bool {
     c.is_ascii_alphanumeric() || matches!(c, '_' | '-')
 }
 
-/// Replaces the references in a text. A reference for which `lookup` returns `None` stays.
+/// Replaces the references in a text. `lookup` returns the replacement, `Ok(None)` to leave the
+/// reference as it is, or an error to abort.
 pub(super) fn replace<E>(
     text: &str,
     mut lookup: impl FnMut(&str) -> Result<Option<String>, E>,
@@ -65,7 +67,7 @@ pub(super) fn replace<E>(
 
 /// Returns the references in a text.
 pub(super) fn find(text: &str) -> Vec<String> {
-    // A lookup that replaces nothing sees every reference.
+    // We reuse the scanner in `replace`, with a lookup that only takes note of each reference.
     let mut references = Vec::new();
     let Ok(_unchanged) = replace(text, |reference| {
         references.push(reference.to_owned());
@@ -75,7 +77,7 @@ pub(super) fn find(text: &str) -> Vec<String> {
     references
 }
 
-/// Returns the references in the parameters of a call, or in the texts of a job.
+/// Returns the references in a call's parameters, or in a job's specification.
 pub(super) fn find_in_payload(payload: &TaskPayload) -> Vec<String> {
     match payload {
         TaskPayload::Call { params, .. } => find(params),
@@ -83,7 +85,8 @@ pub(super) fn find_in_payload(payload: &TaskPayload) -> Vec<String> {
     }
 }
 
-/// Iterates over the texts of a job that may contain references.
+/// Iterates over the strings of a job that may contain references: the command, the environment
+/// values, the paths to fetch, and the values of the required node labels.
 fn texts(spec: &JobSpec) -> impl Iterator<Item = &String> {
     spec.command.iter().chain(spec.env.values()).chain(&spec.fetch).chain(spec.needs.values())
 }
@@ -112,7 +115,8 @@ pub(crate) fn is_filled_from(job: &JobSpec, template: &JobSpec, terms: &JobTerms
     expected == *job
 }
 
-/// Returns `true` if `text` is `template` with any values for the references that `terms` name.
+/// Returns `true` if `text` can be made from `template` by filling in the references that `terms`
+/// permit. This works like a glob: `out/${item}.png` matches whatever `out/*.png` would.
 fn is_text_filled_from(text: &str, template: &str, terms: &JobTerms) -> bool {
     /// Placeholder for a value; no argument or variable of a program can contain it.
     const GAP: char = '\0';
@@ -185,8 +189,10 @@ fn sole_reference(text: &str) -> Option<&str> {
     if is_reference(inner) { Some(inner) } else { None }
 }
 
-/// Replaces the references in all texts of a JSON value. A text that is a single reference becomes
-/// the value itself.
+/// Replaces the references in all strings of a JSON value.
+///
+/// A string that is exactly one reference keeps the type of the referenced value. For example,
+/// `"${build.exit}"` becomes the number `0`, but `"code ${build.exit}"` becomes `"code 0"`.
 pub(super) fn fill(
     value: &ExactValue,
     lookup: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
@@ -222,8 +228,10 @@ pub(super) fn fill(
 /// Replaces the references in a shell command line by environment variables. Returns the new line,
 /// and the reference that each variable stands for.
 ///
-/// The shell thus never executes a value. `has_value` returns `true` for the names of
-/// steps, and for [`ITEM`] in a step with a list.
+/// For example, `echo ${build.stdout}` becomes `echo ${COVEY_VALUE_1}`. If we pasted the value into
+/// the line instead, the shell would execute any commands in it.
+///
+/// `has_value` returns `true` for the names of steps, and for [`ITEM`] in a step with a list.
 #[must_use]
 pub fn shell_line(
     line: &str,

@@ -8,10 +8,11 @@ use std::{collections::BTreeMap, fmt};
 use serde::Serialize;
 use serde_json::{Value, value::RawValue};
 
-/// JSON value that keeps the texts of its numbers.
+/// JSON value that keeps numbers exactly as they were written.
 ///
-/// Every node derives the texts of later steps from the log, and all nodes must get the same texts.
-/// `serde_json::Value` is unsuitable, because another version may print a number differently.
+/// Every node fills results into later steps on its own, and all nodes must end up with the same
+/// text. `serde_json::Value` would parse and reprint each number, and nodes built with different
+/// versions of that library might print it differently.
 #[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
 pub(super) enum ExactValue {
@@ -26,7 +27,8 @@ pub(super) enum ExactValue {
 impl ExactValue {
     /// Parses a JSON text.
     pub(super) fn parse(text: &str) -> serde_json::Result<Self> {
-        // Rejects values that are nested too deeply for the recursion below.
+        // We discard this result. Parsing it validates the text, and rejects values that are nested
+        // deeply enough to overflow the stack in `parse_nested`.
         serde_json::from_str::<Value>(text)?;
         Self::parse_nested(text)
     }
@@ -58,7 +60,7 @@ impl ExactValue {
         }
     }
 
-    /// Returns the value as text: a list as its lines, and an object as JSON.
+    /// Returns the value as plain text. A list becomes one line per element, and an object JSON.
     pub(super) fn to_text(&self) -> String {
         match self {
             Self::Null => String::new(),

@@ -31,7 +31,7 @@ pub struct WorkflowRow {
     pub ended: usize,
     /// Number of steps.
     pub total: usize,
-    /// `true` if the workflow is open, and all steps that could run are queued.
+    /// `true` if the workflow is running, but only waits for a free computer or agent.
     pub is_queued: bool,
 }
 
@@ -39,7 +39,7 @@ pub struct WorkflowRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct WorkflowView {
     pub workflow: WorkflowRow,
-    /// Steps, each after those that it needs.
+    /// Steps, ordered so that each comes after its dependencies.
     pub steps: Vec<StepView>,
 }
 
@@ -54,13 +54,13 @@ pub struct StepView {
     pub needs: Vec<String>,
     /// Latest failure, unless the step is done.
     pub reason: Option<Excerpt>,
-    /// Latest task of each run: one, or one for each element of a list.
+    /// Latest task of each part. A step has one part, or one for each element of its list.
     pub tasks: Vec<u64>,
-    /// Number of ended runs.
+    /// Number of parts that have ended.
     pub ended: usize,
-    /// Number of runs; 0 before the step begins.
+    /// Number of parts; 0 before the step begins.
     pub total: usize,
-    /// Job whose output explains the step: the first that failed, or else the first that began.
+    /// Job whose output to show for this step: the first that failed, or else the first that began.
     pub job: Option<u64>,
 }
 
@@ -111,7 +111,8 @@ impl Workflow {
     }
 }
 
-/// Returns the state of a step as people see it: the step is queued while all its open tasks are.
+/// Returns the state to show for a step. A running step is shown as queued while all its
+/// unfinished tasks still wait for a computer or agent.
 fn step_state(step: &StepRun, tasks: &Tasks) -> StepState {
     if step.state != StepState::Running {
         return step.state;

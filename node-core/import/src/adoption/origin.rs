@@ -1,4 +1,4 @@
-//! Files from which Compose has created a container, as its labels name them.
+//! Finds the compose files from which a container was created, by reading its labels.
 //!
 //! To adopt a running stack, Covey has to read the same files with the same options as Compose did.
 //! Compose records most of them in the labels `com.docker.compose.project.*`.
@@ -26,7 +26,8 @@ pub struct ComposeOrigin {
 }
 
 impl ComposeOrigin {
-    /// Reads the labels of a container; `None` before Compose 1.25, and for a file from a pipe.
+    /// Reads the labels of a container. Returns `None` if they name no file, which happens before
+    /// Compose 1.25, or when the file was piped into Compose.
     #[must_use]
     pub fn of(labels: &BTreeMap<String, String>) -> Option<Self> {
         let folder = PathBuf::from(project_label(labels, "working_dir")?);
@@ -43,7 +44,8 @@ impl ComposeOrigin {
         Some(Self { file, overrides, folder, env_files })
     }
 
-    /// Sets the options with which Compose read the files. Variables that have a value keep it.
+    /// Fills in `options` so that the import reads the files as Compose did. `HOME` and `PWD` are
+    /// set only if `options` lacks them.
     pub fn configure(&self, options: &mut ImportOptions, containers: &[ComposeContainer]) {
         options.overrides.clone_from(&self.overrides);
         options.env_files.clone_from(&self.env_files);

@@ -48,7 +48,8 @@ impl<'e> FileEntry<'e> {
     fn number(&self, key: &str) -> Result<Option<u32>, String> {
         let Some(value) = self.fields.get(key) else { return Ok(None) };
 
-        // The reader of YAML has converted an octal number without quotes already.
+        // A mode is octal. The YAML reader has already converted an unquoted `0440` to decimal, but
+        // leaves a quoted `"0440"` as it is.
         let radix = if key == "mode" && matches!(value, Yaml::Quoted(_)) { 8 } else { 10 };
         let digits = text(value)?.trim_start_matches("0o");
 
@@ -64,8 +65,8 @@ impl<'e> FileEntry<'e> {
 }
 
 impl ServiceReader<'_> {
-    /// Gives the service `name` the file of `entry`. Contents from the text or from a variable may
-    /// have passwords, and become a secret in `scope`.
+    /// Adds the file that `entry` describes to the service `name`. Contents that are written inline
+    /// or come from a variable may include passwords, so they become the secret `scope/_FILE_n`.
     pub(super) fn add_file(
         &mut self,
         name: &str,
@@ -99,6 +100,7 @@ impl ServiceReader<'_> {
             return Err(entry.error("a service with `read_only` can only use `file`"));
         }
 
+        // A secret cannot be empty, so an empty file has none.
         let mut secret = None;
         if !contents.is_empty() {
             let value = SecretValue::new(contents)

@@ -9,8 +9,7 @@ pub(super) fn is_top_level(key: &str) -> bool {
     keys.contains(&key) || key.starts_with("x-")
 }
 
-/// Returns the reason why a key of a service is left out; `None` if the service must not run
-/// without it.
+/// If a service can safely run without `key`, returns the explanation for ignoring it.
 pub(super) fn omission(key: &str) -> Option<&'static str> {
     Some(match key {
         "attach" => "the log of the stack has the output of all services",
@@ -21,7 +20,7 @@ pub(super) fn omission(key: &str) -> Option<&'static str> {
     })
 }
 
-/// Returns the error for a key that is neither read nor left out.
+/// Returns the error message for an unsupported key that cannot safely be ignored.
 pub(super) fn refusal(key: &str) -> String {
     let reason = match key {
         "post_start" | "pre_start" | "pre_stop" => {

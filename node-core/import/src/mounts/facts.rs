@@ -14,13 +14,13 @@ use covey_types::{
 /// Facts about the computer to which the mounts of a stack refer.
 #[derive(Clone, Debug, Default)]
 pub struct ComputerFacts {
-    /// The computer; `None` if the plan is made on another one, and so has no facts.
+    /// The computer's id; `None` if the plan is made elsewhere, where no facts can be gathered.
     pub node: Option<NodeId>,
     /// Bytes that snapshots may take on the disk of the node.
     pub room_bytes: u64,
-    /// Folder of the node, without symbolic links.
+    /// The folder in which Covey keeps its own files, with symbolic links resolved.
     pub node_folder: Option<String>,
-    /// Facts by source. A volume that the engine lacks has none.
+    /// Facts for each path or volume name. A volume that doesn't exist yet has no entry.
     pub mounts: BTreeMap<String, MountFacts>,
     /// Mounts of other stacks, and of all other containers of the engine.
     pub others: Vec<OtherMount>,
@@ -63,12 +63,12 @@ pub enum MountKind {
 /// Mount of another stack or container.
 #[derive(Clone, Debug)]
 pub struct OtherMount {
-    /// Name of the stack, or of a container without one.
+    /// Name of the stack that has this mount, or of the container if it is not in a stack.
     pub user: String,
     /// Absolute path, or name of a volume in the engine.
     pub source: String,
-    /// `true` if it only looks after the folders within it: it is read-only, as for a backup, or
-    /// belongs to a tool that manages containers or files.
+    /// `true` if the mount is read-only, as for a backup, or belongs to a tool that manages
+    /// containers or files. Such a mount doesn't count as using the folders nested in it.
     pub is_caretaker: bool,
 }
 
@@ -92,12 +92,14 @@ impl ComputerFacts {
             return Some(MountReason::CoveyFolder);
         }
 
-        // A disk that the stack mounts by itself has a class of its own.
+        // Another disk mounted below the source would be missing from its snapshots. That is fine
+        // only if the stack mounts that disk separately, because it then gets its own class.
         let disk = facts.inner_disks.iter().find(|point| !mounted.contains(point.as_str()))?;
         Some(MountReason::OtherDisk(disk.clone()))
     }
 
-    /// Returns the reason, other than its size, why a source is not data unless a person says so.
+    /// Returns the reason why a source gets no snapshots by default. The caller checks the size.
+    /// `engine_source` is the path or volume name by which the container engine knows the source.
     #[must_use]
     pub fn objection(&self, engine_source: &str, facts: &MountFacts) -> Option<MountReason> {
         if facts.kind == MountKind::WholeDisk || facts.path == "/" {

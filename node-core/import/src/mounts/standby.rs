@@ -5,15 +5,16 @@
 use crate::plan::ImportedAgent;
 
 impl ImportedAgent {
-    /// Adds a warning to the largest mount if the measured data does not fit on `computer`, which
-    /// has the most free space of the other computers.
+    /// Adds a warning to the largest mount if the stack's data does not fit on `computer`. The
+    /// caller passes the best candidate for a standby: the one with the most free space.
     ///
     /// The mounts keep their classes, because local snapshots are useful even without a standby.
     pub fn check_standby_room(&mut self, computer: &str, free_bytes: u64) {
         let needed_bytes =
             self.mounts.iter().filter_map(|mount| mount.needed_bytes).fold(0, u64::saturating_add);
 
-        // One half is for the snapshot, and the other for the files after a takeover.
+        // `needed_bytes` is twice the size of the data. Half of it is enough to hold the snapshot,
+        // but to take over, the standby must also restore the files from it.
         let purpose = if free_bytes < needed_bytes / 2 {
             "a second copy or failover"
         } else if free_bytes < needed_bytes && !self.is_pinned() {

@@ -1,4 +1,4 @@
-//! Differences between two texts of a stack, line by line and without their passwords.
+//! Line-by-line diffs between two versions of a stack's files, with passwords masked.
 //!
 //! Lines are compared by their real text, but shown with a mask. The user thus sees that a password
 //! changes, without seeing its old or new value.
@@ -33,14 +33,14 @@ pub struct FileDiff {
     pub hunks: Vec<Vec<DiffLine>>,
 }
 
-/// Line of a difference.
+/// One line of a diff.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DiffLine {
     pub kind: DiffLineKind,
     pub text: String,
 }
 
-/// Side of a difference that has a line.
+/// Whether a line is in both versions, only in the old one, or only in the new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum DiffLineKind {
@@ -70,8 +70,10 @@ struct Line {
 }
 
 impl StackSources {
-    /// Returns the files that differ in `new`, compose files first. Values of variables are hidden
-    /// unless they occur in `public`, which are specifications.
+    /// Returns a diff for each file that differs in `new`, compose files first.
+    ///
+    /// `public` holds the stack's specifications, which every member can read. A variable's value
+    /// is masked unless it is visible there anyway.
     #[must_use]
     pub fn diff(&self, new: &Self, public: &impl Serialize) -> Vec<FileDiff> {
         let public_text = serde_json::to_string(public).unwrap_or_default();
@@ -139,7 +141,7 @@ impl StackSources {
 /// Returns the lines of YAML, with a mask for each value that looks like a credential.
 fn compose_lines(text: &str) -> Vec<Line> {
     let mut lines = Vec::new();
-    // While a credential continues over several lines, this is their least indentation.
+    // Set while we may be inside a multi-line credential: lines indented this far are masked.
     let mut hidden_indent: Option<usize> = None;
 
     for line in text.lines() {

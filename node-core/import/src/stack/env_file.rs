@@ -36,7 +36,8 @@ pub(super) fn assign(text: &str, name: &str, value: Option<&str>) -> String {
     result
 }
 
-/// Returns the key of the first entry, and its length in bytes. A quoted value may span lines.
+/// Returns the first entry's key, and the length of the whole entry in bytes. An entry is one line,
+/// unless it has a quoted value that spans several.
 fn first_entry(text: &str) -> (&str, usize) {
     let (line, _) = text.split_at(line_length(text));
     let is_assignment = line.contains(['=', ':']) && !line.trim_start().starts_with('#');
@@ -69,7 +70,7 @@ fn skip_quoted(text: &str) -> &str {
     text
 }
 
-/// Returns `value` in the form from which Compose reads the same value.
+/// Quotes and escapes `value` where necessary, so that Compose reads it back unchanged.
 fn quote(value: &str) -> String {
     if value.chars().all(|c| c.is_ascii_alphanumeric() || "_-./:,@+=".contains(c)) {
         return value.to_owned();

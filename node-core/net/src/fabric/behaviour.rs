@@ -1,8 +1,8 @@
 //! Builds the libp2p swarm of the fabric, the network that connects the members.
 //!
-//! Lanes carry the messages between two members, and gossipsub carries publications to all of them.
-//! Kademlia finds the address of a member or the holders of content, and identify tells Kademlia
-//! where each member listens.
+//! *Lanes* (long-lived streams) carry the messages between two members, and gossipsub carries
+//! publications to all of them. Kademlia finds a member's address, or the members that have some
+//! content. libp2p's `identify` protocol tells Kademlia where each member listens.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Tracks and throttles the dials to members, and classifies their failures.
 //!
-//! The node's state machine (behind the *driver*) decides when to dial. Its failure detector needs
-//! to know why a dial failed: a refusal means that the member's process is gone, whereas silence
-//! may just be a broken network.
+//! The node's state machine decides when to dial. Its failure detector needs to know why a dial
+//! failed: a refusal means that the member's process is gone, whereas silence may just be a broken
+//! network.
 
 use std::{
     collections::BTreeMap,
@@ -46,9 +46,9 @@ impl PendingDial {
 
     /// Returns the addresses that are left to dial after a failure.
     ///
-    /// A former address of the member may now belong to another node. The first response ends the
-    /// attempts at all other addresses, and that node may always be the fastest, so the dial is
-    /// repeated without its address.
+    /// A dial tries all addresses in parallel, and the first answer cancels the rest. If one of the
+    /// member's old addresses now belongs to another node, that node may win the race every time.
+    /// We then dial again without that address. After any other error, nothing is left to dial.
     pub(super) fn remaining_addresses(mut self, error: &DialError) -> Vec<Multiaddr> {
         let DialError::WrongPeerId { address, .. } = error else { return Vec::new() };
         let wrong_address = address::without_peer(address);
@@ -102,7 +102,7 @@ impl Dials {
         self.lookups.push((query, node));
     }
 
-    /// Ends a dial; `None` if the driver did not request it.
+    /// Removes a finished dial; `None` if the connection did not come from a recorded dial.
     pub(super) fn end_dial(&mut self, id: ConnectionId) -> Option<PendingDial> {
         self.pending_dials.remove(&id)
     }

@@ -16,9 +16,9 @@ use libp2p_gossipsub::{
 
 use crate::{limits::MAX_PUBLICATION, peer_id::node_of};
 
-/// Bytes for the signature and the names around a publication.
+/// Bytes reserved for what gossipsub adds to a publication, such as signature, author and topic.
 const ENVELOPE_BYTES: usize = 1024;
-/// Interval of mesh maintenance.
+/// Interval at which gossipsub maintains its *mesh*, the peers to which it forwards messages.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 /// Back-off before a pruned member may rejoin a mesh. It is short, because the member may have
 /// restarted.
@@ -84,8 +84,8 @@ pub(super) fn publish(gossip: &mut Behaviour, publication: &Publication) {
 /// Validates a gossip message. Returns the verdict that decides about forwarding, and the author
 /// and publication if the message is valid.
 ///
-/// The author must be a member, because a member that has not yet received a revocation still
-/// forwards messages of the revoked node.
+/// It is not enough that the message came in from a member; its author must be a member too. A
+/// member that has not yet learned of a node's removal still forwards that node's messages.
 pub(super) fn check(
     message: &Message,
     is_member: impl FnOnce(NodeId) -> bool,
@@ -97,8 +97,8 @@ pub(super) fn check(
 
     match wire::decode(&message.data) {
         Ok(publication) => (MessageAcceptance::Accept, Some((author, publication))),
-        // The message is of a later version. It is still forwarded, because members of that version
-        // may depend on this node.
+        // The message comes from a newer version of Covey. We cannot read it, but forward it,
+        // because other members may run that version.
         Err(wire::DecodeError::Version(_) | wire::DecodeError::Unknown) => {
             (MessageAcceptance::Accept, None)
         }
@@ -117,7 +117,7 @@ fn events_topic() -> IdentTopic {
     IdentTopic::new("covey/events/1")
 }
 
-/// Derives the id of a message from author and content, so that duplicates travel once.
+/// Derives a message's id from its author and content, so that gossipsub drops a repeated message.
 fn message_id(message: &Message) -> MessageId {
     let mut hasher = blake3::Hasher::new();
     if let Some(author) = message.source {

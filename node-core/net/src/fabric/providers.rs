@@ -1,4 +1,4 @@
-//! Members that hold content: announcements in the routing table, and searches for them.
+//! Finds out which members have a piece of content, such as a stored file.
 //!
 //! A node that has stored some content announces itself in Kademlia as a *provider* of the
 //! content's id. A node that needs the content searches for the providers, and downloads it from
@@ -28,8 +28,8 @@ pub(super) struct Providers {
 }
 
 impl Providers {
-    /// Maximum number of stored announcements. This is the capacity of Kademlia's store, which
-    /// refuses new announcements when full and does not evict those that are never searched.
+    /// Maximum number of stored announcements, equal to the capacity of Kademlia's store. When that
+    /// store is full it refuses new announcements instead of evicting old ones, so we evict them.
     const CAPACITY: usize = 1_024;
 
     /// Announces that this node, whose peer id is `own_peer`, holds content.

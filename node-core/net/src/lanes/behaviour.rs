@@ -1,4 +1,5 @@
-//! Lanes and tunnels of all connections, as a behaviour of the fabric's swarm.
+//! libp2p behaviour for the streams between members: *lanes*, which are long-lived and carry
+//! messages, and *tunnels*, which each carry one client's connection to an agent.
 //!
 //! libp2p runs one handler per connection. This behaviour only relays between those handlers and
 //! the task that owns the swarm: it passes requests for streams down, and open streams up.

@@ -146,7 +146,7 @@ impl ConnectionHandler for LanesHandler {
     }
 }
 
-/// Use of a stream.
+/// Purpose of a stream.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum StreamKind {
     Lane(Lane),
@@ -155,7 +155,7 @@ pub(crate) enum StreamKind {
     Probe,
 }
 
-/// Protocols to negotiate for a stream; the result is the raw stream and its use.
+/// Protocols to negotiate for a stream. The negotiation yields the raw stream and its kind.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Protocols {
     /// All protocols, for an incoming stream.

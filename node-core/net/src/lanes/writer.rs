@@ -1,4 +1,4 @@
-//! Task that writes a lane of a member over the newest connection.
+//! Task that sends one lane's messages to a member, over the newest connection.
 //!
 //! A *lane* is one kind of traffic, with its own send queue. The writer gathers queued messages
 //! into batches, and outlives any single stream: when it gets a new stream, it continues there with
@@ -27,7 +27,7 @@ pub(crate) struct BrokenStream {
     pub(crate) lane: Lane,
 }
 
-/// Writer of a lane of a member.
+/// Writes the messages of one lane to one member.
 #[derive(Debug)]
 pub(crate) struct LaneWriter {
     pub(crate) peer: NodeId,
@@ -35,6 +35,7 @@ pub(crate) struct LaneWriter {
     pub(crate) queue: SendQueueEnd,
     /// Streams to write on; the latest replaces earlier ones.
     pub(crate) streams: mpsc::Receiver<(ConnectionId, Stream)>,
+    /// Reports a broken stream to the fabric's task, which then supplies a new one.
     pub(crate) broken: mpsc::Sender<BrokenStream>,
 }
 
@@ -165,7 +166,8 @@ impl FrameBatch {
         if flush { stream.flush().await } else { Ok(()) }
     }
 
-    /// Drops completely written messages and restarts the partly written one (L2).
+    /// Prepares the batch for a new stream. Completely written messages are dropped, so that none
+    /// arrives twice (invariant L2 in `lanes`). A partly written message starts again.
     fn rewind(&mut self) {
         while let Some(prefix) = self.bytes.first_chunk::<LENGTH_PREFIX_BYTES>() {
             let length = usize::try_from(u32::from_be_bytes(*prefix)).unwrap_or(usize::MAX);

@@ -1,4 +1,5 @@
-//! Transfer of lobby messages: bytes up to the end of the stream, within a limit.
+//! Framing of lobby messages. Each request has its own stream, so a message needs no length prefix:
+//! it ends when the sender closes its side.
 
 use std::io;
 

@@ -2,8 +2,8 @@
 //!
 //! The lobby (the network for discovery and joining) does not interpret requests. It passes each
 //! incoming request to the *driver*, the node's event loop, with a *ticket* by which the driver
-//! later answers it. Outgoing requests carry a ticket of the driver, under which their result is
-//! reported.
+//! later answers it. For an outgoing request the driver chooses the ticket, and gets the result
+//! under it.
 
 use std::{collections::BTreeMap, net::IpAddr, time::Instant};
 
@@ -96,7 +96,7 @@ impl LobbyRequests {
         if self.rates.take(address, Instant::now()) { Some(address) } else { None }
     }
 
-    /// Removes requests whose stream has closed.
+    /// Forgets incoming requests that can no longer be answered, because their stream has closed.
     pub(super) fn forget_closed(&mut self) {
         self.unanswered.retain(|_, channel| channel.is_open());
     }
@@ -175,6 +175,7 @@ impl Lobby {
                 };
                 tracing::debug!(%peer, %error, "lobby request failed");
 
+                // The failure may be temporary. Reporting the node again prompts a retry.
                 if failure != LobbyFailure::Malformed
                     && let Some(node) = node_of(&peer)
                 {
@@ -246,7 +247,7 @@ impl Lobby {
     }
 }
 
-/// Decodes a response. A response of an unsupported version counts as a refusal for that reason.
+/// Decodes a response. If we do not support its version, it is treated as `Refusal::Version`.
 fn decode_answer(bytes: &[u8]) -> Result<LobbyAnswer, LobbyFailure> {
     match wire::decode(bytes) {
         Ok(answer) => Ok(answer),

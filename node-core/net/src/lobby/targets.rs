@@ -1,7 +1,9 @@
-//! Discovery targets: places where a node may be, and the schedule of dial attempts.
+//! Schedule of the dials with which discovery looks for other nodes.
 //!
-//! A target at which a node was found is visited again at a fixed interval, and any other target
-//! with exponential back-off. This module only keeps the schedule; `dials` makes the connections.
+//! A *place* says where to look: a configured address, an address from DNS, a member in the address
+//! book, or another node on this machine. A *target* is a place together with its schedule. If a
+//! node was found there, the target is dialled again at a fixed interval; otherwise with
+//! exponential back-off. This module only keeps the schedule; `dials` makes the connections.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,11 +33,11 @@ pub(super) struct TargetId(u64);
 pub(super) enum SearchPlace {
     /// Address from the settings.
     Address { text: Arc<str>, typed: TypedAddress },
-    /// Address of a DNS name from the settings.
+    /// One of the addresses to which a configured DNS name resolves.
     Dns { name: Arc<str>, address: Multiaddr },
     /// Member with an entry in the address book.
     Book(NodeId),
-    /// Another instance on this machine.
+    /// Another node on this machine, which has published its addresses in `file`.
     SameMachine { node: NodeId, addresses: Vec<Multiaddr>, file: PathBuf },
 }
 
@@ -121,7 +123,7 @@ impl Targets {
         }
     }
 
-    /// Replaces the targets of instances on this machine; unchanged targets keep their schedule.
+    /// Replaces the targets for other nodes on this machine; unchanged targets keep their schedule.
     pub(super) fn set_neighbours(&mut self, neighbours: Vec<LocalInstance>, now: Instant) {
         self.targets.retain(|_, target| match &target.place {
             SearchPlace::SameMachine { file, addresses, .. } => neighbours

@@ -1,8 +1,8 @@
 //! Commands for CRDT counters and variables, executed by this node alone.
 //!
-//! No other node is asked, so these commands also work during a partition. In return, an expected
-//! version is compared only with what this node knows. The *terms* of a variable say who may write
-//! it, and which values are valid.
+//! No other node is asked, so these commands also work during a partition. The drawback is that an
+//! expected version can only be compared with what this node knows, which may be out of date.
+//! The *terms* of a variable say who may write it, and which values are valid.
 
 use covey_cluster_logic::coordination::CoordinationError;
 use covey_types::ids::Name;
@@ -37,7 +37,8 @@ pub enum VariableCommand {
     /// Creates the variable, which must not exist as far as this node knows.
     Register {
         value: String,
-        /// Terms of the variable; a local variable ignores the strategy.
+        /// The variable's terms, and its strategy for merging concurrent writes. A local variable
+        /// has nothing to merge, so it ignores the strategy.
         merge: MergeTerms,
     },
     /// Writes the variable, or creates it with terms that permit everything.
@@ -48,7 +49,7 @@ pub enum VariableCommand {
     },
     /// Removes the variable.
     Erase {
-        /// Version on this node required for the removal.
+        /// Version that the variable must have on this node; `None` removes any version.
         expected: Option<u64>,
     },
 }

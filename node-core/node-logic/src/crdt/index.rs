@@ -1,8 +1,8 @@
 //! Index of counters and variables.
 //!
 //! The entries themselves are stored among the shared values of the gossip, one per name and
-//! writer. The index lets a node list the names and check its limits (C6) without scanning them.
-//! It lives only in memory, and is rebuilt from the entries.
+//! writer. The index lets a node list the names, and check the limits on their number and size,
+//! without scanning every entry. It lives only in memory, and is rebuilt from the entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 

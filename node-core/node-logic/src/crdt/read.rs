@@ -104,7 +104,7 @@ impl CrdtState {
         value.and_then(counter_entry).unwrap_or_default()
     }
 
-    /// Returns the bytes that another write by this node would free.
+    /// Returns the size of this node's own entry, which its next write would replace.
     pub(super) fn own_bytes(&self, entries: &VariableEntries) -> usize {
         let Some(writer) = self.own_id() else { return 0 };
         entries.by_writer.get(&writer).map_or(0, VariableEntry::bytes)

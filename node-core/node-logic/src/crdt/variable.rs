@@ -1,7 +1,7 @@
 //! Writes of a CRDT variable, and their merge.
 //!
 //! Each writer has one entry, which holds its latest write and a vector clock of the writes that it
-//! had seen. A write is *superseded* once another writer has seen it and then written (C4). The
+//! had seen. A write is *superseded* once another writer has seen it and then written. The
 //! writes that remain are concurrent, and the variable's strategy merges their values. A writer
 //! *withdraws* its superseded write by replacing it with a tombstone.
 
@@ -18,7 +18,7 @@ pub struct MergedValue {
     pub value: Option<String>,
     /// Writes that are not superseded, newest last; several if concurrent.
     pub writes: Vec<(WriterId, CrdtWrite)>,
-    /// Terms, from the latest of these writes.
+    /// Write permissions, value rule and merge strategy, taken from the latest of these writes.
     pub merge: MergeTerms,
 }
 
@@ -55,7 +55,7 @@ impl VariableEntries {
         let mut current: Vec<_> =
             self.writes().filter(|(writer, _)| !self.is_superseded(*writer)).collect();
 
-        // The writer breaks ties, so that all nodes arrive at the same order (C5).
+        // The writer breaks ties, so that all nodes arrive at the same order and the same value.
         current.sort_by_key(|(writer, write)| (write.at, *writer));
         current
     }
@@ -67,6 +67,7 @@ impl VariableEntries {
             return false;
         }
 
+        // A clock that has reached this count shows that its writer had seen the write.
         let count = self.write_count(writer);
         self.writes().any(|(other, write)| other != writer && write.clock.count(&writer) >= count)
     }
@@ -122,7 +123,7 @@ impl VariableEntries {
     }
 }
 
-/// Returns the variable entry of a shared value, if present.
+/// Returns the variable entry in a shared value; `None` for any other kind of value.
 pub(super) fn variable_entry(value: &SharedValue) -> Option<&VariableEntry> {
     if let SharedValue::Variable(entry) = value { Some(entry) } else { None }
 }

@@ -1,9 +1,14 @@
 //! Data of one agent on this node.
 //!
-//! The runner does the work on the disk, and reports the agent's catalog after each operation.
-//! `LocalData` keeps the latest report, paces further operations, and builds the record that other
-//! members see. The *holder* is the node that used the folder last, a *tip* is a snapshot without a
-//! descendant, and a *way back* is a snapshot from before an update, kept for a rollback.
+//! The runner does the work on the disk. After each operation it reports the agent's *catalog*: the
+//! list of snapshots and the state of the folder. `LocalData` keeps the latest report, paces
+//! further operations, and builds the record that other members see.
+//!
+//! A folder is *open* while a program may be changing it. The runner then *verifies* it regularly,
+//! which establishes that the folder matches its newest snapshot at that moment.
+//!
+//! The *holder* is the node that used the folder last, a *tip* is a snapshot without a descendant,
+//! and a *way back* is a snapshot from before an update, kept for a rollback.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -28,7 +33,7 @@ pub(super) struct LocalData {
     fresh_since: Option<Instant>,
     /// Reason for the failure of the last snapshot.
     failure: Option<String>,
-    /// Damaged trees of the content store.
+    /// File trees that the blob store has found damaged, whichever agent they belong to.
     pub(super) damaged: Vec<ContentId>,
     /// Reason why this node refuses to fetch snapshots, and the end of the refusal.
     refusal: Option<(String, Instant)>,
@@ -42,13 +47,14 @@ pub(super) struct LocalData {
     recent_operations: Vec<(DataOperation, Instant)>,
     /// `true` if the runner may keep files ready for a takeover.
     pub(super) is_standby: bool,
-    /// Start of the wait for an absent holder.
+    /// Time at which the agent began to wait for a holder that is offline.
     pub(super) waiting_since: Option<Instant>,
-    /// Time at which the agent began to run on a provisional folder.
+    /// Time at which the agent began to run on a provisional folder. A folder is provisional after
+    /// a restart of this node, while it is unknown whether another node took over in between.
     pub(super) provisional_since: Option<Instant>,
     /// Time from which the missing second copy is reported as a risk.
     pub(super) risk_from: Option<Instant>,
-    /// `true` while the runner takes a step of a replacement.
+    /// `true` while the runner prepares or applies a replacement of the files, such as a restore.
     pub(super) is_replacing: bool,
     /// Id of the replacement whose latest step has failed, and the reason.
     pub(super) replacement_failure: Option<(u64, String)>,
@@ -63,8 +69,8 @@ impl LocalData {
     /// Duration of a refusal. A node with a full disk may fetch many files before it refuses again,
     /// so retries should be rare.
     const REFUSAL_DURATION: Duration = Duration::from_mins(2);
-    /// Time for which a verification supports the statement that all data is copied: three default
-    /// intervals. A snapshot that takes longer is usually reading large changes.
+    /// How long after a verification the data may still be shown as fully copied. This is three
+    /// default snapshot intervals; a snapshot that takes longer is usually reading large changes.
     const FRESH_TIME: Duration = Duration::from_secs(15);
 
     pub(super) fn new(now: Instant, catalog: Arc<Catalog>) -> Self {
@@ -112,7 +118,8 @@ impl LocalData {
                 }
             }
             DataOutcome::SnapshotFailed(reason) => self.failure = Some(reason),
-            // A node that cannot get an old snapshot still serves as the standby.
+            // Failing to get a way back must not stop this node from fetching new snapshots, so
+            // only the fetches of ways back are paused.
             DataOutcome::Unavailable | DataOutcome::Refused(_) if self.is_fetching_way_back => {
                 self.fetch_at = Some(now);
                 self.way_back_at = now + Self::REFUSAL_DURATION;
@@ -133,7 +140,7 @@ impl LocalData {
     }
 
     /// Adopts a holder from the catalog if it supersedes the known holder, or if the catalog has
-    /// switched to another data set.
+    /// switched to another data set, as when the agent was removed and created again.
     fn adopt_holder(&mut self, holder: &Holder) {
         let Some(known_holder) = &self.holder else {
             self.holder = Some(holder.clone());
@@ -159,7 +166,9 @@ impl LocalData {
     pub(super) fn record(&self) -> Option<DataRecord> {
         let folder = self.catalog.folder.clone();
 
-        // The node can vouch for a version only while the folder is open and its snapshots succeed.
+        // `current` tells the others which snapshot is recent enough for a takeover: the oldest
+        // version whose verification has not expired. This node can vouch for that only while the
+        // folder is open and its snapshots succeed.
         let is_open = folder.as_ref().is_some_and(|folder| folder.is_open());
         let is_watched = is_open && self.failure.is_none();
         let current = match self.verified.front() {

@@ -1,28 +1,27 @@
 //! Evidence that the data folder of an agent would survive the loss of a computer.
 //!
 //! The evidence comes from the agent's *lineage*: the snapshots that the members report, and the
-//! *holder*, which used the folder last. A folder counts as copied only if nothing speaks against
-//! it.
+//! *holder*, which used the folder last. In case of doubt, a folder does not count as copied.
 
 use crate::{
     data_folders::{DataRisk, DataStatus},
     supervision::{DataGate, Lineage},
 };
 
-/// Protection of a data folder. Unlike a [`DataRisk`], it allows no grace period.
+/// How well a data folder is protected right now. Unlike [`DataRisk`], it has no grace period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Protection {
     /// A copy of the newest snapshot, or of a conflict, is damaged.
     Damaged,
-    /// No present member has a snapshot.
+    /// No online member has a snapshot.
     NoSnapshot,
-    /// Changes exist on only one computer, beyond those that a takeover may lose.
+    /// Only one computer has some of the changes, and more of them than a takeover may lose.
     OneComputer,
     /// The folder may be ahead of its second copy.
     Lagging,
-    /// The second copy is on an absent member, whose disk may be gone.
+    /// The second copy is on an offline member, whose disk may be gone.
     CopyAbsent,
-    /// Two present members have the newest snapshot, and the folder equalled it a moment ago.
+    /// Two online members have the newest snapshot, and the folder matched it a moment ago.
     Copied,
 }
 
@@ -52,7 +51,8 @@ impl Protection {
             return Some(Self::Lagging);
         }
 
-        // Conflicts need a second copy as much as the newest snapshot does.
+        // Conflicts need a second copy as much as the newest snapshot does. `sources` lists only
+        // the online members with a copy, while `members_with` includes the offline ones.
         let mut versions = [head].into_iter().chain(lineage.conflicts()).map(|tip| &tip.version);
         match versions.find(|version| lineage.sources(version).len() < 2) {
             None => Some(Self::Copied),

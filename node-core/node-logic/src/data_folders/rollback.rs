@@ -3,6 +3,9 @@
 //! Such a rollback has two parts: an update to the earlier version, followed by a *replacement*
 //! that restores the earlier files. The earlier version may run only on those files, so the
 //! functions here fail each part when the other part has failed.
+//!
+//! Like any update, a rollback is *on trial* until its first run has succeeded. It is cancelled by
+//! publishing a *verdict*, the reason why it has failed.
 
 use covey_types::{agent::DataStart, ids::Name};
 
@@ -12,8 +15,8 @@ use crate::{
     supervision::{Lineage, LocalView, Update, desired_state, replacement_of},
 };
 
-/// Ends a rollback whose files cannot be restored, so that the present version keeps running on the
-/// present files.
+/// Cancels a rollback whose files cannot be restored, so that the current version keeps running on
+/// the current files.
 pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
     if let Some(update) = preceding_update(name, view)
         && update.is_on_trial(name)
@@ -22,10 +25,11 @@ pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
     }
 }
 
-/// Ends a rollback whose restored files `start` lacks. Returns `true` in that case.
+/// Cancels a rollback if the agent is about to start without the restored files. Returns `true` in
+/// that case.
 ///
-/// The record of the replacement stays. Its executor may be only cut off, and its outcome is needed
-/// when the two sides meet.
+/// The replacement's record is left alone. The node that restores the files may merely be cut off
+/// by a partition, and its outcome is needed once the partition heals.
 pub(super) fn cancel_if_lost(
     name: &Name,
     start: &DataStart,
@@ -51,7 +55,7 @@ pub(super) fn cancel_if_lost(
     false
 }
 
-/// Returns `true` if the update has failed since the order of the replacement.
+/// Returns `true` if the update has failed after the replacement was ordered.
 pub(super) fn has_failed(name: &Name, view: LocalView<'_>) -> bool {
     let Some(update) = preceding_update(name, view) else { return false };
 
@@ -61,7 +65,8 @@ pub(super) fn has_failed(name: &Name, view: LocalView<'_>) -> bool {
     update.failure().is_some() && failed_at > ordered_at
 }
 
-/// Returns the update of an instance, if it precedes the record of its replacement.
+/// Returns the agent's update if it is older than the replacement's record. A newer update cannot
+/// be part of the same rollback.
 fn preceding_update<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> {
     let (stamp, _) = replacement_of(view.gossip, name)?;
     let desired = desired_state(view.gossip, name)?;
@@ -81,7 +86,8 @@ fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> 
     }
 }
 
-/// Returns `true` if the trial has passed on restored files that are a conflict beside `start`.
+/// Returns `true` if the rollback passed its trial, but another node's data has won since: `start`
+/// lacks the restored files, which survive only as a conflict.
 fn has_lost_conflict(
     name: &Name,
     start: &DataStart,
@@ -94,7 +100,8 @@ fn has_lost_conflict(
         return false;
     };
 
-    // A pass on another node may belong to a later update, which the executor did not know.
+    // Only a trial on the node that restored the files (the executor) counts. A trial that passed
+    // elsewhere may belong to a later update, which the executor did not know about.
     let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()));
     let passed_on_executor = pass.is_some_and(|pass| pass.node == done.node);
     let start_lacks_rollback =

@@ -2,7 +2,8 @@
 //!
 //! Everything here is derived from the agent's *lineage*: the folders and snapshots that the
 //! members report. Its *head* is the snapshot with which the agent continues, and its *holder* is
-//! the node that used the folder last.
+//! the node that used the folder last. A folder is *open* while it may have changes that are in no
+//! snapshot, and `Lineage::present` lists the members that are online.
 
 use covey_types::{
     agent::{Confirmation, DataSnapshot, HolderState, SnapshotCause, Version},
@@ -18,12 +19,13 @@ pub struct DataStatus {
     pub newest: Option<StoredSnapshot>,
     /// Node that used the folder last.
     pub holder: Option<NodeId>,
-    /// Confirmation of the folder in which the agent runs.
+    /// Whether the holder has made sure, since its restart, that no other node took over.
     pub confirmation: Confirmation,
     /// Diverged snapshots that the agent did not continue from; each stays until a person discards
     /// it.
     pub conflicts: Vec<DataConflict>,
-    /// Last snapshots of agents of this name that were removed, or belonged to another cluster.
+    /// Final snapshots of earlier agents with the same name, which were removed or belonged to
+    /// another cluster.
     pub earlier: Vec<StoredSnapshot>,
     /// Set while the agent waits for its holder or for a person.
     pub wait: Option<DataWait>,
@@ -44,21 +46,21 @@ pub struct DataConflict {
     pub snapshot: DataSnapshot,
     /// Members that store the snapshot or a descendant.
     pub nodes: Vec<NodeId>,
-    /// `true` if the changes are the last seconds of a crashed computer.
+    /// `true` if the changes cover only the last seconds before a computer crashed.
     pub is_minor: bool,
     /// `true` if a person has set the changes aside by a rollback.
     pub is_undone: bool,
 }
 
-/// Wait of an agent for the node that may have its newest data.
+/// Details of an agent that cannot start, because an offline node may have its newest data.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataWait {
     pub holder: NodeId,
     /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty
     /// folder.
     pub offer: Option<DataSnapshot>,
-    /// Whether the loss cannot be accepted, because no present member has a copy of the original
-    /// folders.
+    /// Whether the agent cannot start without the holder at all. This happens if it works in a
+    /// person's own folders, and no online member has a copy of them.
     pub needs_holder: bool,
 }
 
@@ -111,7 +113,7 @@ fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
     DataConflict { snapshot, nodes, is_minor, is_undone }
 }
 
-/// Returns the confirmation of the holder's folder, if the holder is present and the folder open.
+/// Returns the confirmation of the holder's folder, if the holder is online and the folder open.
 fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
     let home = lineage.home()?;
     let folder = lineage.record(home)?.folder.as_ref()?;
@@ -172,7 +174,8 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
         return true;
     }
 
-    // Every other snapshot that is still wanted needs a complete copy.
+    // Every other branch of the data needs a complete copy, unless it was discarded or belongs to a
+    // removed agent.
     record.tips.iter().any(|tip| {
         let version = &tip.version;
         let is_wanted = lineage.is_current(version) && !lineage.is_discarded(version);

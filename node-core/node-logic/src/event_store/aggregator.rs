@@ -17,14 +17,14 @@ use covey_types::{
     time::{Instant, Now, Wall},
 };
 
-/// Group of similar events, and their subject.
+/// Identifies what repeats: a group of similar events, and the agent or node that they are about.
 type Key = (String, Subject);
 
 /// Schedules the recording of repeated events.
 #[derive(Debug, Default)]
 pub(super) struct Aggregator {
     backoffs: BTreeMap<Key, Backoff>,
-    /// Moment at which the full burst of new events is available again.
+    /// State of the rate limit: the time at which the budget will have refilled completely.
     budget_full_at: Instant,
     /// Events that wait to be recorded, in the order of their last occurrence.
     deferred: Vec<PendingEvent>,
@@ -65,7 +65,7 @@ impl Aggregator {
     /// events at once, and then five a second.
     const BURST: Duration = Duration::from_secs(4);
     const INTERVAL: Duration = Duration::from_millis(200);
-    /// Maximum number of subjects of one event: with the longest names the event takes 64 KiB.
+    /// Maximum number of subjects in one merged event. With the longest names, it takes 64 KiB.
     const MAX_SUBJECTS: usize = 1_000;
 
     /// Defers the event and returns `true`, or returns `false` if the event should be recorded now.

@@ -69,7 +69,8 @@ impl PendingReceipt {
 impl EventCopies {
     /// Minimum interval between acknowledgements to one origin.
     const MIN_SEND_INTERVAL: Duration = Duration::from_millis(10);
-    /// Replication timeout. A reachable member compares digests five times within it.
+    /// How long a client waits for a second replica. Anti-entropy runs five times within it, so a
+    /// lost push is repaired in time.
     const TIMEOUT: Duration = Duration::from_secs(5);
 
     /// Starts with the latest event per origin on disk.
@@ -82,7 +83,7 @@ impl EventCopies {
         self.durable.get(&origin).copied().unwrap_or(0)
     }
 
-    /// Returns the latest event of this node on the disk of any member.
+    /// Returns the number up to which at least one other member has stored this node's events.
     pub(super) fn replicated_up_to(&self) -> u64 {
         self.acked.values().copied().max().unwrap_or(0)
     }
@@ -101,7 +102,8 @@ impl EventCopies {
         }
     }
 
-    /// Cancels the acknowledgement for an origin that is not a node, but the Raft group.
+    /// Cancels a pending acknowledgement. Used for events derived from the Raft log, whose origin
+    /// is not a node that could receive it.
     pub(super) fn cancel_ack(&mut self, origin: NodeId) {
         self.pending_acks.remove(&origin);
     }
@@ -164,13 +166,15 @@ impl EventCopies {
         let has_live_peer = has_live_peer();
         let acked = &self.acked;
 
+        // Returning `true` keeps the request waiting.
         self.waiters.retain(|waiter| {
             // The events have not even reached this node's disk yet.
             if waiter.last() > durable {
                 return true;
             }
 
-            // Without a live peer no second replica can be expected, so the receipt reports one.
+            // If no other member is up, waiting is pointless. The request then succeeds, and its
+            // receipt says that there is only one copy.
             let remote_copies =
                 acked.values().filter(|acked_seq| **acked_seq >= waiter.last()).count();
             let result = if remote_copies > 0 || !has_live_peer {

@@ -31,7 +31,7 @@ impl Default for Retention {
     }
 }
 
-/// Schedule of the retention.
+/// Decides when the database next deletes old events (a *run*), and keeps the trusted time.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Schedule {
     pub(super) retention: Retention,
@@ -44,14 +44,14 @@ pub(super) struct Schedule {
 }
 
 impl Schedule {
-    /// Interval between checks, in addition to the reports of growth.
+    /// Interval between runs. The database also triggers a run when it has grown considerably.
     const INTERVAL: Duration = Duration::from_secs(60);
 
     /// Factor by which the trusted time may outrun the monotonic clock. It is enough to catch up on
     /// the hours in which a computer sleeps or is off.
     const CATCH_UP_FACTOR: u32 = 4;
-    /// Gap between two consecutive events that suggests a jump of the clock. The dates after such a
-    /// gap are trusted only once they span this time themselves.
+    /// A longer gap between two consecutive events suggests that the clock has jumped. The new
+    /// dates are trusted only after events have kept using them for this long.
     const MAX_TRUSTED_GAP: Duration = Duration::from_hours(24);
 
     /// Starts with the `dates` of the latest events on disk. The trusted time starts at the latest

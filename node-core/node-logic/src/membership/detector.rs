@@ -42,7 +42,7 @@ impl PhiEstimator {
         self.last = Some(now);
     }
 
-    /// Excludes the time from `span` ago until `now` from the silence.
+    /// Stops the last `span` from counting as silence, because this node was not listening then.
     pub fn exclude(&mut self, now: Instant, span: Duration) {
         self.last = self.last.map(|last| (last + span).min(now));
     }

@@ -77,6 +77,8 @@ impl Membership {
         peer.heartbeats = peer.heartbeats.saturating_add(1);
         peer.clear_suspicion();
 
+        // The peer is about to count as online again. Other services learn its incarnation first,
+        // so that they do not use records from its previous run.
         if peer.heartbeats == 1 && !peer.state.is_present() {
             out.internal_event(InternalEvent::IncarnationSeen(from, incarnation));
         }

@@ -17,7 +17,7 @@ use crate::{
 };
 
 impl Membership {
-    /// Validity of a refusal observed by a remote member.
+    /// How long a refused connection counts as evidence.
     pub(super) const REFUSAL_TTL: Duration = Duration::from_millis(5_000);
     /// Interval of dial attempts to a suspect. TCP may wait seconds before it retransmits on a cut
     /// connection, while a new connection succeeds as soon as the cable is back.
@@ -70,7 +70,8 @@ impl Membership {
         }
     }
 
-    /// Handles the loss of the last connection: a hint that is checked at once.
+    /// Handles the loss of the last connection to a peer, and checks at once whether it has
+    /// crashed.
     pub fn on_disconnected(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let Some(peer) = self.peers.get_mut(&node) else { return };
         peer.connected = false;
@@ -133,9 +134,10 @@ impl Membership {
         }
     }
 
-    /// Asks the members for a second witness of a refusal. A member may have marked `node` as down
-    /// before it saw this node as alive; such a member has not reported its own refusal to this
-    /// node.
+    /// Asks the members whether `node` refuses their connections too.
+    ///
+    /// Members normally report that unasked. But one that declared `node` down before it saw this
+    /// node come online has never sent its report here.
     fn ask_for_witness(&self, node: NodeId, out: &mut Outbox) {
         let Some(peer) = self.peers.get(&node) else { return };
         if !peer.state.is_present() {
@@ -146,8 +148,8 @@ impl Membership {
         self.broadcast(node, DetectorMessage::Probe { target: node, incarnation }, out);
     }
 
-    /// Applies M2: marks `node` as down if it refuses connections of this node and, where further
-    /// members are alive, of a second member.
+    /// Marks `node` as down if it has refused both this node and a second member. If no other
+    /// member is alive, the first refusal is enough (invariant M2 in `membership`).
     pub(super) fn judge_refused(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let Some(peer) = self.peers.get(&node) else { return };
         if !self.is_refusing(now, node) {

@@ -40,7 +40,7 @@ pub struct Membership {
     pub(super) check_at: Instant,
     pub(super) health: Health,
     pub(super) sleep_state: SleepState,
-    /// Time of the latest step.
+    /// Time at which the node last handled an input; used to detect a sleep.
     pub(super) last_step: Now,
     pub(super) published: PublishedViews,
     /// Whether this node has announced its graceful leave.
@@ -101,8 +101,8 @@ impl Membership {
         }
     }
 
-    /// Returns `true` if this node lost all other members at once, at least two: a local network
-    /// fault is then more likely than the failure of every member.
+    /// Returns `true` if no other member is present, and at least two are down. A fault in this
+    /// node's own network is then more likely than the failure of every member.
     #[must_use]
     pub fn is_isolated(&self, members: impl Iterator<Item = NodeId>) -> bool {
         let mut down_count = 0;
@@ -130,7 +130,7 @@ impl Membership {
         node == self.me || self.state(node).is_present()
     }
 
-    /// Returns `true` if `node` is an unseen member that still has time to connect.
+    /// Returns `true` if `node` has not been heard from yet, but still has time to connect.
     #[must_use]
     pub fn is_awaited(&self, now: Now, node: NodeId) -> bool {
         self.peers

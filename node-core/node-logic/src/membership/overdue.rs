@@ -1,4 +1,4 @@
-//! Early evidence about present members, for steps that are harmless if the member returns.
+//! Early signs that a member has failed, for steps that are harmless if the member returns.
 //!
 //! Declaring a member down takes several seconds, in which it still counts as *present*. Some steps
 //! need not wait that long, such as letting a spare instance of a service answer. They use the
@@ -18,7 +18,7 @@ impl Membership {
     }
 
     /// Returns `true` if `node` is suspect, and this node has evidence that it is not cut off
-    /// itself: its witness, and half of the members, as for a loss that is seen (M6).
+    /// itself: its router or link (the *witness*) works, and it still hears half of the members.
     pub(crate) fn is_presumed_lost(&self, now: Now, node: NodeId) -> bool {
         let Some(peer) = self.peers.get(&node) else { return false };
         if peer.state != PeerState::Suspect || !self.may_accuse() {

@@ -55,8 +55,8 @@ pub struct Peer {
     pub accusers: BTreeSet<NodeId>,
     /// Earliest time of the next dial attempt.
     pub dial_at: Instant,
-    /// Number of failed dial attempts that are still repeated without a delay; set to 1 when a
-    /// connection closes.
+    /// Number of immediate retries left for a failed dial attempt; set to 1 when a connection
+    /// closes.
     pub redials: u32,
     /// Delay after the next failed dial attempt.
     pub backoff: Duration,
@@ -66,9 +66,9 @@ pub struct Peer {
     pub pending_echo: Option<(u64, Instant)>,
     /// Arrival of the latest heartbeat.
     pub(super) heard_at: Instant,
-    /// Latest change from absent to present.
+    /// Time at which the peer last came online.
     pub(super) present_since: Instant,
-    /// Circumstances of the current absence; `None` if the peer is present, or never was.
+    /// How the peer went offline; `None` if it is online, or has never been seen.
     pub(super) absence: Option<Absence>,
     /// Latest round trips; `None` for a late echo.
     round_trips: VecDeque<Option<Duration>>,
@@ -116,7 +116,7 @@ impl Peer {
         }
     }
 
-    /// Returns the time without a heartbeat, here or at probed members.
+    /// Returns the time since this node, or any member that it has asked, last heard the peer.
     #[must_use]
     pub fn silence(&self, now: Instant) -> Duration {
         let direct = self.phi.silence(now);
@@ -126,7 +126,7 @@ impl Peer {
         }
     }
 
-    /// Excludes the time from `span` ago until `now` from the silence.
+    /// Stops the last `span` from counting as silence, because this node was not listening then.
     pub fn exclude(&mut self, now: Instant, span: Duration) {
         self.phi.exclude(now, span);
         self.remote_heartbeat = self.remote_heartbeat.map(|at| (at + span).min(now));

@@ -23,7 +23,7 @@ use crate::{
 };
 
 impl Membership {
-    /// Maximum age of the latest heartbeat for which this node answers a probe with `Heard`.
+    /// This node answers a probe with `Heard` only if the target's last heartbeat is this recent.
     const CONFIRMATION_TTL: Duration = Duration::from_millis(1_500);
     /// Interval between the rounds of indirect probes of a silent peer.
     pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(1_000);

@@ -82,7 +82,7 @@ impl Membership {
         }
     }
 
-    /// Begins a step: detects a pause since the previous step.
+    /// Detects whether the node has slept or stalled since it handled the previous input.
     ///
     /// On Windows the monotonic clock runs during a sleep, so local timers are late afterwards. On
     /// Linux and macOS it stops, so the wall clock has advanced more than the monotonic clock. A
@@ -100,7 +100,7 @@ impl Membership {
         if timer_delay >= sleep_threshold || wall_jump >= sleep_threshold {
             self.resume(now, out);
         } else if timer_delay > STALL_THRESHOLD {
-            // No heartbeat could be handled during the stall, so it does not count as silence (M3).
+            // No heartbeat could be handled during the stall, so the peers are not to blame for it.
             self.health.on_timer(now.at, timer_delay);
             self.check_at = now.at;
             for peer in self.peers.values_mut() {
@@ -133,6 +133,7 @@ impl Membership {
         self.interrupt_witness(now);
 
         for peer in self.peers.values_mut() {
+            // Excluding an unlimited span resets the peer's silence to zero.
             peer.exclude(now.at, Duration::MAX);
             peer.refused = None;
             peer.witnesses.clear();
@@ -150,7 +151,7 @@ impl Membership {
         }
     }
 
-    /// Records a digest comparison with a member.
+    /// Records that this node has synchronized with a member, which lets the grace period end.
     pub fn on_synced(&mut self) {
         if let SleepState::Resuming { synced, .. } = &mut self.sleep_state {
             *synced = true;

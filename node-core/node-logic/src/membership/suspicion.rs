@@ -127,8 +127,8 @@ impl Membership {
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };
 
-        // A refutation with a new incarnation is ignored: an incarnation counts only after its
-        // first heartbeat has arrived here.
+        // A refutation from another run (incarnation) of the peer is ignored. A new run counts only
+        // after its first heartbeat has arrived here.
         let same_incarnation = stamp.incarnation == peer.stamp.incarnation;
         if !same_incarnation || stamp <= peer.stamp || !peer.state.is_present() {
             return;

@@ -46,7 +46,7 @@ impl Membership {
             return;
         }
 
-        // A node that misses no peer has no record at all.
+        // A node that reaches all its peers withdraws the record.
         let value =
             if views.is_empty() { None } else { Some(NodeRecord::Views(Arc::new(views.clone()))) };
         self.published = PublishedViews { views, at: now.at };

@@ -31,7 +31,8 @@ pub(super) struct WitnessLog {
     kind: Witness,
     /// Router that serves as the witness.
     router: Option<Router>,
-    /// End of the latest time in which this node was off, asleep, cut off, or had another witness.
+    /// End of the latest *interruption*: a period in which this node cannot vouch for its network,
+    /// because it was off, asleep or cut off, or had a different witness.
     interrupted_until: Instant,
     /// Start of the latest successful probe.
     confirmed_at: Instant,
@@ -46,8 +47,8 @@ pub(super) struct WitnessLog {
 }
 
 impl WitnessLog {
-    /// Shortest run of failed probes that interrupts the witness. A wireless card changes its
-    /// access point faster, and no member counts as down before 7 s.
+    /// How long probes must keep failing to count as an interruption. Switching Wi-Fi access points
+    /// takes less than this, while declaring a member down takes at least 7 s.
     ///
     /// Also serves as the interval of probes at the rate `Idle`.
     const MIN_GAP: Duration = Duration::from_secs(5);
@@ -132,7 +133,7 @@ impl WitnessLog {
         self.failing_since = None;
     }
 
-    /// Whether `router` may be the router that serves as the witness.
+    /// Whether `router` matches the current witness, as far as their addresses are known.
     fn is_witness(&self, router: Router) -> bool {
         self.router.is_some_and(|witness| witness.may_be(router))
     }

@@ -1,6 +1,6 @@
 //! Messages of the failure detector.
 //!
-//! Members send each other heartbeats. A node that misses those of a peer first probes the peer
+//! Members send each other heartbeats. A node that stops hearing a peer first probes the peer
 //! through other members, and then accuses it; a peer that is alive refutes the accusation. An
 //! *incarnation* identifies one run of a node. The `membership` module handles these messages.
 
@@ -32,7 +32,8 @@ pub enum DetectorMessage {
         incarnation: Incarnation,
         reach: Reachability,
     },
-    /// Suspicion that no probed member could refute; sent to every member, to the suspect first.
+    /// Statement that neither the sender nor the members it asked can hear `target`. Sent to every
+    /// member, and to the suspect first.
     Accusation {
         target: NodeId,
         /// Latest liveness stamp known to the sender.

@@ -51,7 +51,11 @@ pub struct ShardDelta {
 /// send the missing data:
 ///
 /// ```text
-/// Offer →  ← Differ  Buckets, Compare →  ← Changes, Lack  Changes, Complete →
+/// A → B  Offer              one hash of all of A's data
+/// A ← B  Differ             B's hashes per group (or Equal, which ends the session)
+/// A → B  Buckets, Compare   A's exact versions in the groups that differ
+/// A ← B  Changes, Lack      what A lacks, then B's exact versions
+/// A → B  Changes, Complete  what B lacks
 /// ```
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SyncMessage {
@@ -70,7 +74,7 @@ pub enum SyncMessage {
     Differ { session: u64, outline: StateOutline },
     /// Sends the digest of the differing groups and requests the missing data.
     Compare { session: u64, digest: Digest },
-    /// Requests the data missing in this digest.
+    /// Sends the sender's digest, so that the receiver can reply with what the sender lacks.
     Lack(Digest),
     /// Reports that all missing data has been sent.
     Complete,

@@ -27,8 +27,9 @@ pub enum MigrationMessage {
         name: Name,
         /// Epoch of the instance at the source.
         epoch: Epoch,
+        /// Restart counter of the agent's desired state when that instance started.
         generation: u64,
-        /// Reason of the move; `None` from a version that states none.
+        /// Reason for the move; `None` if the sender runs an older version that does not send it.
         #[serde(default)]
         cause: Option<MoveCause>,
     },
@@ -76,8 +77,8 @@ pub enum MigrationMessage {
     StoreSnapshot { id: TransferId, name: Name, version: SnapshotVersion },
     /// Requests the stored snapshot of an agent.
     Fetch { id: TransferId, name: Name },
-    /// Offers the state of an instance that lost its name, to be merged into the winner; its chunks
-    /// follow.
+    /// Offers the state of a duplicate instance that had to stop after a partition, to be merged
+    /// into the surviving instance. Its chunks follow.
     Merge {
         id: TransferId,
         name: Name,

@@ -1,8 +1,8 @@
 //! Mergeable histogram with a bounded error of its percentiles.
 //!
 //! The buckets are log-linear, as in Gil Tene's `HdrHistogram`: each doubling has 64 buckets of
-//! equal width. A bucket is thus at most 1/64 of its lower edge wide, and its midpoint differs by
-//! at most 1/128 (0.79 %) from any value in it.
+//! equal width. A bucket's width is thus at most 1/64 of its lowest value, and its midpoint differs
+//! by at most 1/128 (0.79 %) from any value in it.
 //!
 //! Histograms are merged on other machines, so they use only integer arithmetic, whereas `DDSketch`
 //! (Masson, Rim, Lee, VLDB 2019) takes logarithms of floats. They are also stored for a day per
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// Counts of values; durations in nanoseconds.
+/// Distribution of values, such as response times in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "PackedBucket", into = "PackedBucket")]
 pub struct Histogram {
@@ -100,6 +100,7 @@ impl Histogram {
     }
 
     /// Returns the quantile `parts` / 10,000 (nearest rank), within 0.79 %; `None` without values.
+    /// For example, `quantile(9_900)` is the 99th percentile.
     #[must_use]
     pub fn quantile(&self, parts: u32) -> Option<u64> {
         let count = u128::from(self.count());

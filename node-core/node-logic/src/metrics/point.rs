@@ -37,7 +37,7 @@ impl Point {
         Self { min: value, max: value, sum: value.into(), seconds: 1, peak_after_s: 0 }
     }
 
-    /// Returns this point as part of a span that starts `seconds` earlier.
+    /// Returns this point with its peak time measured from a start that lies `seconds` earlier.
     #[must_use]
     pub fn after(self, seconds: u64) -> Self {
         let seconds = u32::try_from(seconds).unwrap_or(u32::MAX);

@@ -17,9 +17,9 @@ pub enum MetricSource {
     Node,
     /// Agent or replica.
     Agent(Name),
-    /// Jobs of one name, with the metrics of agents.
+    /// All jobs with this name. They have the same metrics as agents.
     Job(Name),
-    /// Processes of one name that belong to no agent or job, with the metrics of agents.
+    /// All processes with this name that belong to no agent or job; measured like agents.
     Program(String),
     /// Disk that does not hold the data folder, by its mount point.
     Disk(String),

@@ -65,10 +65,11 @@ impl Recorder {
     pub const SLICE_SECONDS: u64 = 10;
     /// Longest stall over which counts are spread, in seconds. Its slices must fit into memory.
     pub const MAX_STALL_SECONDS: u64 = 600;
-    /// Longest pause beyond a stall over which counts are spread, in seconds. A longer pause is a
-    /// sleep or a step of the clock.
+    /// How much further than the monotonic clock the wall clock may have advanced between two
+    /// samples, in seconds. Anything more means that the machine slept or its clock was set, and
+    /// counts are not spread over that time.
     const MAX_PAUSE_SECONDS: u64 = 30;
-    /// Seconds over which the latest rate of events is averaged, since most seconds have none.
+    /// Seconds over which a current rate is averaged, because most single seconds have no event.
     const RATE_SECONDS: u64 = 5;
     /// Seconds of response times in the latest value of a percentile.
     const PERCENTILE_SECONDS: u64 = 60;
@@ -144,7 +145,7 @@ impl Recorder {
         }
     }
 
-    /// Records a mean for each of the last `seconds`, as far as they are in the open slice.
+    /// Records `mean` for each of the last `seconds`, but no further back than the current slice.
     pub fn record_mean(&mut self, source: MetricSource, metric: Metric, mean: f32, seconds: u64) {
         let Some(last) = self.last else { return };
         let from = self.slice_of(last).start.max((last + 1).saturating_sub(seconds));
@@ -155,14 +156,15 @@ impl Recorder {
         }
     }
 
-    /// Empties the recorder, and returns the record of the open slice.
+    /// Empties the recorder, and returns the record of the unfinished slice.
     pub fn finish(&mut self) -> Option<MetricRecord> {
         let record = self.open_slice(|_| true);
         *self = Self::new(self.cpus);
         record
     }
 
-    /// Returns the seconds that are in memory, which start with a slice; `None` without samples.
+    /// Returns the seconds that are in memory, starting at a slice boundary; `None` without
+    /// samples.
     #[must_use]
     pub fn span(&self) -> Option<Range<u64>> {
         let last = self.last?;
@@ -179,7 +181,7 @@ impl Recorder {
         self.series.get(source).into_iter().flat_map(|series| series.values.keys().copied())
     }
 
-    /// Returns the present value of a metric; `None` unless the last second measured it.
+    /// Returns the current value of a metric; `None` unless it was measured in the last second.
     /// Percentiles cover the last minute.
     #[must_use]
     pub fn latest(&self, source: &MetricSource, metric: Metric) -> Option<f32> {
@@ -200,7 +202,7 @@ impl Recorder {
         Some(value)
     }
 
-    /// Returns the present value for each user-defined rule and each subject that the rule covers
+    /// Returns the current value for each user-defined rule and each subject that the rule covers
     /// on the node `me`.
     #[must_use]
     pub fn readings(
@@ -321,14 +323,15 @@ impl LiveSeries {
         self.values.push_back(value);
     }
 
-    /// Adds a count to the seconds of `span` in even, whole parts.
+    /// Distributes a count evenly over the seconds of `span`, in whole numbers: 10 over three
+    /// seconds becomes 3, 3 and 4.
     fn spread(&mut self, span: Range<u64>, mut count: f32) {
         for second in span.clone() {
             let seconds_left = u16::try_from(span.end - second).unwrap_or(u16::MAX);
             let part = (count / f32::from(seconds_left)).floor();
             count -= part;
 
-            // A second that already has a count keeps it, and gets this part in addition.
+            // Pushing zero only makes sure that the second has an entry; an existing count is kept.
             self.push(second, 0.0);
             if let Some(value) = self.values.back_mut() {
                 *value += part;

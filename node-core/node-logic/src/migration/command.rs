@@ -1,6 +1,6 @@
 //! Commands for migrations: each writes a shared value, which the nodes concerned act on.
 //!
-//! A *cordon* keeps new agents off a node, and a *drain* also moves its present agents away. A
+//! A *cordon* keeps new agents off a node, and a *drain* also moves its current agents away. A
 //! *freeze* suspends placement in the whole cluster. A *rebalance plan* is a list of moves that
 //! start one after the other. None of these commands waits for the moves that it causes.
 
@@ -186,7 +186,8 @@ impl Migration {
         Ok(())
     }
 
-    /// Validates the arguments of a plan, and returns it as running, with a random id above zero.
+    /// Validates the arguments, and returns a running plan. Its random id is never 0, which stands
+    /// for "no plan".
     fn new_plan(
         now: Wall,
         moves: Vec<PlannedMove>,

@@ -53,7 +53,7 @@ struct NodeAgents {
     agents: u32,
     /// Agents that the plan may still move away.
     movable: BTreeSet<Name>,
-    /// Number of agents that no other node can run, by reason.
+    /// Number of agents that no plan can move, by reason.
     fixed: BTreeMap<&'static str, u32>,
 }
 
@@ -173,7 +173,7 @@ fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -
     gaps
 }
 
-/// Returns the weight of a node, raised to 1 because it serves as a divisor.
+/// Returns the weight of a node, but at least 1, because it serves as a divisor.
 fn weight(candidate: &PlacementCandidate<'_>) -> u64 {
     u64::from(candidate.weight().max(1))
 }

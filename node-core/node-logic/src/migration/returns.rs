@@ -1,4 +1,4 @@
-//! Return of agents to their nodes after an outage (V8).
+//! Return of agents to their nodes after an outage (invariant V8 in `migration`).
 //!
 //! This node may run agents that belong on another member, because that member was down or started
 //! later. Once the member has been up for a while, this node looks for such agents periodically and
@@ -43,9 +43,10 @@ pub(super) struct Returns {
 struct ReturnedNode {
     /// Next time at which agents move there.
     due: Instant,
-    /// `true` once the waiting time has ended.
+    /// `true` once the node has been up for `STABLE_AFTER`.
     is_stable: bool,
-    /// Agents that this node started before it first heard from the member.
+    /// Agents that this node started before it first heard from the member. They may be here only
+    /// because this computer booted faster.
     early_agents: BTreeSet<Name>,
     /// Last attempt to send each agent there.
     attempts: BTreeMap<Name, Attempt>,
@@ -59,8 +60,8 @@ struct Attempt {
 }
 
 impl Returns {
-    /// Uptime of a node before agents return to it. This keeps agents from a laptop that is opened
-    /// briefly, and from a computer that keeps crashing.
+    /// How long a node must be up before agents return to it. This keeps agents from moving to a
+    /// laptop that is opened only briefly, or to a computer that keeps crashing.
     const STABLE_AFTER: Duration = Duration::from_mins(2);
     /// Interval at which the agents of this node are compared with the nodes where they belong.
     const CHECK_INTERVAL: Duration = Duration::from_secs(10);
@@ -74,7 +75,7 @@ impl Returns {
         Self { me, unheard: BTreeSet::new(), returned: BTreeMap::new(), waiting: VecDeque::new() }
     }
 
-    /// Records the members at the start of this node.
+    /// Notes, when this node starts, that it has not heard from any member yet.
     pub(super) fn begin(&mut self, view: LocalView<'_>) {
         self.unheard = view.roster.iter().map(|(node, _)| node).collect();
     }
@@ -141,6 +142,7 @@ impl Returns {
                 continue;
             }
 
+            // An early agent is reconsidered only once, whichever node placement chooses.
             returned.early_agents.remove(&name);
             if context.choose(&name, &candidates) != Some(to) {
                 continue;
@@ -196,11 +198,11 @@ impl Returns {
     }
 }
 
-/// Returns `true` if an agent prefers `node`, or was placed before `node` was first heard, as after
-/// a power cut.
+/// Returns `true` if an agent may belong on `node`: it is pinned there, or it started here before
+/// `node` was up, as happens after a power cut.
 ///
-/// An agent with data returns only to a preferred node, because its current node was chosen for its
-/// data and not by the order of startup.
+/// The second case excludes agents with data. They start where their data is, regardless of the
+/// order in which computers boot.
 fn is_displaced(desired: &DesiredState<'_>, node: NodeId, returned: &ReturnedNode) -> bool {
     if desired.intent.pin == Some(node) {
         return true;

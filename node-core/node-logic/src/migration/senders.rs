@@ -27,7 +27,8 @@ pub(super) fn is_authorised(
             may_hold(sender, name, view)
                 || (may_run_agents(sender, view) && has_instance(sender, name, view))
         }
-        // A node that has lost the right to an agent still hands over the only instance.
+        // A node that is no longer allowed to run an agent must still be able to pass it on, if it
+        // has the only instance.
         MigrationMessage::Offer { name, .. } => {
             may_hold(sender, name, view) || has_only_instance(sender, me, name, view)
         }
@@ -47,15 +48,16 @@ pub(super) fn is_authorised(
 
 /// Returns `true` if `node` may hold the state of an agent, as far as this node can tell.
 ///
-/// A node that has just started may not know the agent or the summary of `node` yet. Missing
-/// knowledge is no reason to refuse, because a refusal could cost the agent its state.
+/// Just after its start, this node may not know the agent yet, or the settings that `node`
+/// publishes in its *summary*. That is no reason to refuse, because a refusal could cost the agent
+/// its state.
 fn may_hold(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
     if !may_run_agents(node, view) {
         return false;
     }
     let Some(desired) = desired_state(view.gossip, name) else { return true };
 
-    // The keepers, which the owner trusts with the agent's data, are known without a summary.
+    // Whether the agent's owner trusts `node` with its data can be checked even without a summary.
     if !is_keeper(desired.spec, &desired.intent, node, view.roster.role(node)) {
         return false;
     }

@@ -1,8 +1,9 @@
 //! Conflicting states after a partition: the state of each losing instance is offered once to the
 //! winner.
 //!
-//! Both sides have run the agent, and one instance stops. Only the agent can merge two states, so
-//! the winner gets the unmodified state of the loser.
+//! During a partition, both sides may run the same agent. When it heals, the instance with the
+//! higher *epoch* (instance number) keeps the agent's name, and the other one stops. Only the agent
+//! knows how to merge two states, so the loser's state is passed to the winner unmodified.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -225,7 +226,7 @@ impl StateConflicts {
         }
     }
 
-    /// Merges the state of a losing instance into the local instance, at most once (V5). Returns
+    /// Merges the state of a losing instance into the local instance, at most once. Returns
     /// `true` if the state was merged now or before.
     fn merge_state(
         &mut self,

@@ -76,6 +76,7 @@ impl OutgoingTransfer {
     pub(super) fn resend_from(&mut self, after: u32, out: &mut Outbox) {
         let after = usize::try_from(after).unwrap_or(usize::MAX).min(self.state.len());
         self.sent = after;
+        // When starting over, even an empty state has to send its one chunk again.
         self.is_started = after > 0;
         self.on_ack(saturating_u32(after), out);
     }
@@ -129,6 +130,8 @@ impl IncomingTransfer {
         if total > AgentState::MAX_LEN {
             return ChunkResult::TooLong;
         }
+
+        // A chunk that would overrun the announced size is ignored.
         if self.received.len() + bytes.len() > total {
             return ChunkResult::Part(self.received_bytes());
         }

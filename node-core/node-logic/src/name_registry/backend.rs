@@ -1,12 +1,14 @@
 //! Backends: storage and replication of the claims of a namespace.
 //!
-//! Contract of every backend, verified by one suite (`tests/backends.rs`):
+//! A *claim* is a node's assertion that it owns a name. Each namespace keeps its claims in one of
+//! three backends: `local`, `replicated` (by gossip) or `consensus` (through Raft). All of them
+//! meet this contract, which `tests/backends.rs` verifies:
 //!
 //! - **B1 Kept.** At the end of the step in which a claim was written, the registry of this node
 //!   holds exactly the last claim written, or none. In `consensus` a claim is written when this
 //!   node applies the log entry; the client gets its reply then.
-//! - **B2 Alike.** Search, watch, wait, compare-and-set and removal with the holder behave alike in
-//!   all backends.
+//! - **B2 Alike.** Search, watch, wait and compare-and-set behave alike in all backends, and in all
+//!   of them a name is removed together with its holder.
 //! - **B3 Reach.** `local` informs no other node; `replicated` replicates every claim to all nodes;
 //!   `consensus` replicates committed claims only.
 //!
@@ -17,10 +19,10 @@
 //! A claim in `consensus` ends with the lease of its node, even if the node is up; the node itself
 //! stops using the claim slightly earlier.
 //!
-//! When a namespace switches to `consensus`, its names stay with their claimants, replicated and
-//! without a token, until consensus grants each name to the first request in the log; the other
-//! claimants lose. When a namespace switches from `consensus` to another backend, each name stays
-//! with its holder, without a token.
+//! When a namespace switches to `consensus`, existing claims stay in effect at first, as replicated
+//! claims without a fencing token. Consensus then grants each name to the first request in the log,
+//! and any other claimant loses it. When a namespace switches away from `consensus`, each name
+//! stays with its holder, but no longer has a token.
 
 use std::sync::Arc;
 

@@ -46,7 +46,8 @@ pub(super) enum Facet {
     Value(String, String),
 }
 
-/// Every name that a live node holds, with a set of names for each facet (N4).
+/// Every name that a live node holds, with a set of names for each facet. The sets must always
+/// match the entries, so that a search finds exactly what a full scan would find.
 ///
 /// An update costs one tree operation for each facet that changed.
 #[derive(Debug, Default)]
@@ -59,7 +60,7 @@ pub struct NameIndex {
     nodes: BTreeMap<NodeId, LiveCounts>,
 }
 
-/// Numbers of live names that a node owns.
+/// Numbers of live names that a node owns. A name is *live* unless its agent is not running.
 #[derive(Debug, Default)]
 struct LiveCounts {
     /// Names without an agent.
@@ -254,6 +255,7 @@ fn adjust_count(
     direction: CountDirection,
 ) {
     let counts = nodes.entry(row.node).or_default();
+    // Only an agent's claim on its own name has a non-zero epoch.
     let is_agent = row.claim.epoch != Epoch(0);
     let count = if is_agent { &mut counts.agents } else { &mut counts.names };
     *count = match direction {

@@ -1,8 +1,10 @@
 //! Queries on names, and their evaluation with the index.
 //!
-//! All terms must match. A search scans the names of the most selective facet, and checks the other
-//! terms for each name. A page scans at most [`NameQuery::MAX_SCANNED`] names, which bounds the
-//! cost of a query without a facet; [`NamePage::indexed`] is `false` for such a query.
+//! A query is a list of terms, which must all match. The index keeps a set of names for each
+//! *facet*, such as "in namespace `web`" or "held by node A". A search takes the smallest set that
+//! the terms require, and checks each name in it against all terms. If no term has a facet, all
+//! names must be scanned, and [`NamePage::indexed`] is `false`. To bound the cost, one page scans
+//! at most [`NameQuery::MAX_SCANNED`] names.
 
 use std::{
     collections::BTreeSet,

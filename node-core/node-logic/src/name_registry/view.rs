@@ -41,8 +41,8 @@ impl NameState {
 impl From<AgentPhase> for NameState {
     fn from(phase: AgentPhase) -> Self {
         match phase {
-            // The state is `Running` only once the claim of the agent has arrived, not by its
-            // phase.
+            // A name is `Running` only once the agent's claim on it has arrived. The phase is used
+            // while there is no such claim, so even a running agent still counts as starting.
             AgentPhase::Starting
             | AgentPhase::Running
             | AgentPhase::Migrating
@@ -75,8 +75,8 @@ pub struct NameView {
     pub revision: u64,
     /// Time of the claim.
     pub since: Wall,
-    /// Fencing token, greater with every grant. `None` in namespaces of other backends than
-    /// `consensus`, and until consensus has granted the name.
+    /// Fencing token, which grows with every grant. `None` unless the namespace has the backend
+    /// `consensus` and the name has been granted.
     pub token: Option<u64>,
 }
 

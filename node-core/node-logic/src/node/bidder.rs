@@ -1,4 +1,4 @@
-//! Default bidder: ask of this node for auctioned work.
+//! The price that this node asks for work that is auctioned.
 
 use covey_cluster_logic::tasks::NodeLoad;
 use covey_types::credits::Ask;
@@ -6,9 +6,9 @@ use covey_types::credits::Ask;
 /// Returns the ask, the price of a node with this load for one second of an agent's work.
 /// `idle_ask` is the ask of an idle node, in thousandths of a credit; returns `None` if it is zero.
 ///
-/// Full CPU load doubles the ask, and full memory adds half. The rule is mild, because the slowdown
-/// of a busy node is measured with its agents and already raises their price. The ask only has to
-/// distinguish nodes with equally fast agents.
+/// Full CPU load adds 100% to the ask, and full memory adds 50%. These surcharges can be small:
+/// agents on a busy node are measured to be slower, which already makes their work cost more. The
+/// ask only has to distinguish nodes whose agents are equally fast.
 pub(super) fn ask(idle_ask: u32, node_load: NodeLoad) -> Option<Ask> {
     let percent = 100 + u64::from(node_load.cpu_percent) + u64::from(node_load.memory_percent) / 2;
     let price = u64::from(idle_ask) * percent / 100;

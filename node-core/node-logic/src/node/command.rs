@@ -28,7 +28,7 @@ use crate::{
 /// Command to a node; may be refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Command {
-    /// Starts an agent; replaces an agent of the same name.
+    /// Starts an agent.
     StartAgent {
         spec: Box<AgentSpec>,
         /// Preferred node, chosen by the user; used while that node is up.
@@ -50,19 +50,20 @@ pub enum Command {
     RestartAgent { name: Name },
     /// Starts a stopped agent again, with its state.
     ResumeAgent { name: Name },
-    /// Replaces the specification of an agent, and keeps its pin. A stopped agent stays stopped.
+    /// Replaces the specification of an agent, and keeps its preferred node. A stopped agent stays
+    /// stopped.
     UpdateAgent { spec: Box<AgentSpec> },
-    /// Sets secrets of an agent, and updates it to `spec` if there is one. Restarts a running agent
-    /// unless the update does, so that no instance keeps the former values.
+    /// Sets secrets of an agent, and updates it to `spec` if there is one. A running agent is
+    /// always restarted, so that no instance keeps using the old values.
     ///
-    /// After a refusal, some of the secrets may be set.
+    /// This is not atomic: if the command fails, some of the secrets may have been set.
     UpdateAgentWithSecrets {
         name: Name,
         spec: Option<Box<AgentSpec>>,
         secrets: Vec<(SecretName, SecretValue)>,
     },
-    /// Records the exact images (their pins) that an agent of the issuing member runs, without a
-    /// restart. Does nothing during an update.
+    /// Records exactly which images an agent runs, without restarting it. The agent must belong to
+    /// the member that issues the command. Does nothing during an update.
     FixImages { name: Name, images: ServiceImages },
     /// Moves an agent to a node; `None` leaves the choice to the placement strategy.
     MoveAgent { name: Name, to: Option<NodeId> },
@@ -99,7 +100,7 @@ pub enum Command {
     Ask { peer: NodeId },
     /// Withdraws the join request.
     Withdraw,
-    /// Confirms that the host shows the same code as the join request of this node.
+    /// Confirms that the node being joined shows the same pairing code as this node.
     Confirm,
     /// Admits a node that requested to join, once its user has confirmed the code.
     Accept { node: NodeId, role: Role },
@@ -120,8 +121,8 @@ pub enum Command {
     Revoke { node: NodeId },
     /// Changes the role of a member.
     SetRole { node: NodeId, role: Role },
-    /// Accepts a member as the successor of admins that are lost. If `node` is this node, it makes
-    /// itself an admin; each other member then needs this command as well.
+    /// Accepts a member as the new admin after all admins were lost. If `node` is this node, it
+    /// makes itself an admin. The command must then be given on each other member as well.
     AcceptSuccessor { node: NodeId },
     /// Leaves the cluster permanently and founds a new cluster of this node alone.
     LeaveCluster,
@@ -134,9 +135,9 @@ pub enum Command {
     /// Hands over the agents that another node can run, and replies once the members know, or after
     /// `limit`; the remaining agents keep running.
     HandOver { before: HandOverReason, limit: Duration },
-    /// Accepts agents again after a hand-over for a stop that does not take place.
+    /// Accepts agents again, because the stop that a hand-over prepared for was cancelled.
     EndHandOver,
-    /// Cordons a node, or uncordons it, which ends its drain.
+    /// Cordons a node, so that it gets no new agents, or lifts the cordon, which also ends a drain.
     Cordon {
         node: NodeId,
         /// `true` to cordon.
@@ -158,7 +159,7 @@ pub enum Command {
     },
     /// Sets whose programs may run on this node.
     SetPrograms { programs: ProgramPolicy },
-    /// Declares this computer portable or fixed; `None` leaves that to its battery.
+    /// Declares this computer portable or fixed; with `None`, it is portable if it has a battery.
     SetPortable { portable: Option<bool> },
     /// Marks the current network as a home network of this node, or removes that mark.
     SetHome { home: bool },
@@ -170,7 +171,7 @@ pub enum Command {
         /// Number of proposals that the generation starts with.
         revision: u64,
     },
-    /// Applies a command to the problems of a rule and a subject.
+    /// Acts on the problems that `key` identifies, for example by dismissing them.
     Problem { key: ProblemKey, command: ProblemCommand },
     /// Records actions of this node's user as events, such as changes of the settings.
     NoteSettings { events: Vec<EventKind> },
@@ -196,6 +197,6 @@ pub enum Command {
     SetTlsAuthority { authority: Option<Box<TlsAuthority>> },
     /// Records that `node` gets the key of the certificate authority with the id `authority`.
     AddTlsKeyHolder { authority: u64, node: NodeId },
-    /// Changes the keys for the models, or counts their usage.
+    /// Changes the API keys for the language models, or counts their usage.
     ModelKey(ModelKeyCommand),
 }

@@ -1,4 +1,7 @@
 //! Verification of assertions about agents in requests to the Raft group.
+//!
+//! A request may rely on a fact that the Raft state does not contain, such as "this agent is mine".
+//! Agents are described in the gossip state, so the Raft layer asks the node to check such facts.
 
 use covey_cluster_logic::cluster_state::Assertion;
 

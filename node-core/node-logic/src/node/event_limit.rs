@@ -13,8 +13,8 @@ use covey_types::{
 use crate::{node::Node, outbox::InternalEvent};
 
 impl Node {
-    /// Records events of the call guards on this node. The reset of a circuit breaker is attributed
-    /// to `actor`.
+    /// Records events of this node's call guards, such as circuit breakers. Only a manual reset of
+    /// a breaker is attributed to `actor`; the other events happen by themselves.
     pub(super) fn record_guard_events(
         &mut self,
         now: Now,
@@ -43,6 +43,7 @@ impl Node {
         match self.event_budget.count(name) {
             BudgetVerdict::Recorded => self.out.internal_event(InternalEvent::Event(actor, kind)),
             BudgetVerdict::FirstOmitted(name) => {
+                // The count is not known yet; `record_omitted` reports it after the minute.
                 self.out.event(EventKind::EventsOmitted { name, count: None });
             }
             BudgetVerdict::Omitted => {}

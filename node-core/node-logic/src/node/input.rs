@@ -55,8 +55,8 @@ pub enum Input {
     },
     /// First fabric connection to a member; further connections are not reported.
     Connected { peer: NodeId },
-    /// A newer connection carries the messages to a member from now on: the path may have been
-    /// interrupted until a moment ago.
+    /// Messages to a member now use a newer connection. The old connection may have been broken
+    /// until a moment ago.
     Renewed { peer: NodeId },
     /// Loss of the last fabric connection to a member.
     Disconnected { peer: NodeId },
@@ -100,7 +100,8 @@ pub enum Input {
     /// Events dropped as requested by [`Effect::DropEvents`](crate::Effect::DropEvents), or a first
     /// batch of them.
     EventsDropped {
-        /// First remaining sequence number of every affected origin.
+        /// For each node whose events were dropped, the sequence number of its oldest remaining
+        /// event.
         firsts: Vec<(NodeId, u64)>,
         /// `true` if further events remain to be dropped.
         more: bool,
@@ -125,11 +126,11 @@ pub enum Input {
     Data { name: Name, report: DataReport },
     /// An agent instance ended, on request or not; reported once per start.
     AgentExited { name: Name, epoch: Epoch, exit: AgentExit },
-    /// Update of the lease of an exclusive agent or of this node's names; repeated at every
-    /// renewal.
+    /// A lease was granted, renewed or lost. The lease is either for an exclusive agent or for this
+    /// node's names.
     Lease {
         lock: LockKey,
-        /// Claim that requested the lease.
+        /// Id with which the lease was requested.
         claim: Epoch,
         lease_update: LeaseUpdate,
     },
@@ -169,7 +170,7 @@ pub enum Input {
     Notified(Box<DeliveryOutcome>),
     /// All problems that the shell detects and the state machine cannot see; reported on change.
     Problems(Vec<ProblemView>),
-    /// All trees of the content store that the disk has damaged; reported once a second.
+    /// All directory trees in the blob store that are damaged on disk; reported once a second.
     DamagedContent(Vec<ContentId>),
     /// State of the disk; reported on change.
     Disk(DiskState),

@@ -38,6 +38,7 @@ impl Node {
     }
 
     fn stored_invites(&self) -> Vec<(InviteId, InviteRecord)> {
+        // Keys are sorted, so the range from the lowest to the highest id contains all invites.
         let first = SharedKey::Invite(InviteId([0; 16]));
         let last = SharedKey::Invite(InviteId([u8::MAX; 16]));
 

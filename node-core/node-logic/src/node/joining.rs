@@ -1,4 +1,4 @@
-//! Change of the cluster: transfer and archiving of this node's state.
+//! Moving this node to another cluster: what it takes along, and what is archived.
 //!
 //! A node is always in exactly one cluster, so leaving a cluster means founding a new one and
 //! joining that. The state of the previous cluster is archived. Only the agents and secrets of the
@@ -105,7 +105,8 @@ impl Node {
         None
     }
 
-    /// Completes a departure that the end of the last process interrupted.
+    /// Continues a departure that this node had announced, but not carried out, before it
+    /// restarted.
     pub(super) fn resume_departure(&mut self, now: Now) {
         let key = self.departure_key();
         let Some(SharedValue::Left(departure)) = self.gossip.shared().get(&key) else { return };
@@ -180,6 +181,7 @@ impl Node {
         self.import_secrets(now, &secrets);
 
         self.on_roster(now);
+        // Do not place agents until the new members have reported what they already run.
         self.supervision.suspend_placements(now);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
@@ -187,8 +189,9 @@ impl Node {
 
     /// Writes the transferred agents to the new cluster.
     ///
-    /// Their stamp loses to every existing agent of the same name, even to an agent that this node
-    /// transferred when it joined before.
+    /// They must not overwrite anything there. So they get a special timestamp that loses against
+    /// every existing agent of the same name, even one that this node brought along at an earlier
+    /// join.
     fn import_agents(&mut self, now: Now) {
         let stamp = Stamp::yielding(self.me, now.wall);
         for (name, agent) in &self.imported {
@@ -201,8 +204,8 @@ impl Node {
     /// Handles a change of the specification or intent of a transferred agent.
     ///
     /// If the new cluster has a different agent of the same name, that agent wins and a conflict is
-    /// reported. If it has only a tombstone, the transferred agent is written again with a new
-    /// stamp.
+    /// reported. If such an agent existed but was deleted, its tombstone has just erased the
+    /// transferred agent, so the transferred agent is written again with a current timestamp.
     pub(super) fn on_imported_agent(&mut self, now: Now, key: &SharedKey) {
         let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
         let Some(agent) = self.imported.get(name) else { return };
@@ -212,6 +215,7 @@ impl Node {
         let cluster_intent = shared.get(&SharedKey::Intent(name.clone()));
 
         match (cluster_spec, cluster_intent) {
+            // The transferred agent is still in effect.
             (Some(SharedValue::Spec(spec)), Some(_)) if *spec == agent.spec => {}
             (Some(_), Some(_)) => {
                 // The local instances would otherwise compete with the cluster's agent.

@@ -27,6 +27,7 @@ impl Node {
                 && placement::is_keeper(desired.spec, &desired.intent, *node, Some(*role))
         });
 
+        // Choose by rendezvous hashing, so that the same keepers always give the same choice.
         placement::steward(agent.as_str(), keepers.map(|(node, _)| node))
     }
 

@@ -1,4 +1,4 @@
-//! Keys for the models as shared values, with their budgets and their usage.
+//! API keys for the language models, with their budgets and their usage.
 //!
 //! A key gives a client access to the language models of the cluster. Each member counts the usage
 //! that it serves in a shared value of its own, so that counts never conflict. The usage of a key
@@ -20,7 +20,7 @@ use crate::{
     supervision::is_first_on_computer,
 };
 
-/// Change of the keys for the models.
+/// Change of the API keys for the language models.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ModelKeyCommand {
     /// Creates a key.
@@ -33,12 +33,12 @@ pub enum ModelKeyCommand {
     Count { date: UsageDate, usage: BTreeMap<ModelKeyId, KeyUsage> },
 }
 
-/// Key for the models, with its usage on all members.
+/// API key for the language models, with its usage on all members.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ModelKeyState {
     pub key: ModelKey,
     pub created: Wall,
-    /// `true` if the creator has lost the role that the key needs. A void key opens nothing.
+    /// `true` if the key is no longer accepted, because its creator has lost the required role.
     pub is_void: bool,
     pub usage: KeyUsage,
 }
@@ -80,6 +80,7 @@ impl Node {
             _ => None,
         };
 
+        // The stamp of the shared value tells who created the key, and when.
         let ModelKeyRecord { name, hash, account } = ModelKeyRecord::clone(record);
         Some(ModelKeyState {
             key: ModelKey { name, hash, account, budget },
@@ -91,6 +92,7 @@ impl Node {
 
     /// Adds up what all members have counted for a key.
     fn total_key_usage(&self, id: ModelKeyId, date: UsageDate) -> KeyUsage {
+        // Shared values are sorted, so this range covers the usage records of all nodes.
         let first = SharedKey::ModelKeyUsage(NodeId([0; 32]));
         let last = SharedKey::ModelKeyUsage(NodeId([u8::MAX; 32]));
 
@@ -109,7 +111,8 @@ impl Node {
         self.model_key_ids().filter_map(|id| self.model_key(id, date)).collect()
     }
 
-    /// Returns `true` if this node offers the models to the devices of the local network.
+    /// Returns `true` if this node offers the models to the devices of the local network. If
+    /// several nodes run on one computer, only one of them can open the port.
     #[must_use]
     pub fn serves_models_to_devices(&self) -> bool {
         self.model_key_ids().next().is_some()

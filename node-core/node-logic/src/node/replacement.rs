@@ -1,9 +1,12 @@
-//! Restores, puts and exports: their preconditions, progress and problems.
+//! Preconditions, progress and problems of commands that restore, upload or export an agent's data.
 //!
 //! A *replacement* exchanges the files in an agent's data folder. An operator orders it through a
-//! shared value, and one member, the *executor*, carries it out. The shell asks the queries here
-//! before and during such a command. Most of them read the *lineage* of the data: the ancestry of
-//! the snapshots that the members have published.
+//! shared value, and one member, the *executor*, carries it out. `covey-node` calls the queries
+//! here before and during such a command.
+//!
+//! Most queries read the *lineage* of the data: the history of the snapshots that the members have
+//! published. A member is *present* while it is online. A folder is *open* while it may contain
+//! changes that are in no snapshot yet.
 
 use std::time::Duration;
 
@@ -25,7 +28,7 @@ use crate::{
 
 /// Time after which a failure is only a notice, since its user may no longer want the operation.
 const WARNING_TIME: Duration = Duration::from_hours(24);
-/// Time after which only the event of a failure remains.
+/// Time after which a failure is no longer listed at all, and remains only in the event log.
 const NOTICE_TIME: Duration = Duration::from_hours(7 * 24);
 
 impl Node {
@@ -35,8 +38,8 @@ impl Node {
         DataService::progress(name, id, self.local_view())
     }
 
-    /// Returns the reason why the newest reachable snapshot of an agent may lack more than the
-    /// changes that a takeover may lose; `None` if the members have shown that it is current.
+    /// Explains why the newest reachable snapshot of an agent may be out of date; `None` if it is
+    /// known to be recent. Recent means that it lacks no more changes than a takeover may lose.
     #[must_use]
     pub fn data_lag(&self, name: &Name) -> Option<String> {
         let lineage = Lineage::of(name, self.local_view());
@@ -46,7 +49,7 @@ impl Node {
             return Some(format!("{} is not reachable, and may have later files", computer(node)));
         }
 
-        // Look for a node that works in the current folder, but has no current snapshot of it.
+        // Look for a node that is using the agent's data, but has no recent snapshot of it.
         let (node, record) = lineage.present().find(|(_, record)| {
             let Some(folder) = &record.folder else { return false };
             folder.is_open() && record.current.is_none() && lineage.is_current(&folder.version)
@@ -58,13 +61,15 @@ impl Node {
         })
     }
 
-    /// Returns `true` if what an instance wrote during a trial may still be undone.
+    /// Returns `true` if the data that an instance wrote while trying a new version may still be
+    /// rolled back, because the instance has not passed that trial.
     #[must_use]
     pub fn may_undo(&self, name: &Name, trial: &DataTrial) -> bool {
         !is_data_final(&self.gossip, name, trial.update)
     }
 
-    /// Returns the data set of an agent, which tells it from a removed agent of the same name.
+    /// Returns the id of an agent's data, which differs from that of a removed agent of the same
+    /// name.
     #[must_use]
     pub fn data_set(&self, name: &Name) -> Option<DataSetId> {
         Some(desired_state(&self.gossip, name)?.intent.data_set)
@@ -91,7 +96,8 @@ impl Node {
         lineage.present().filter_map(|(_, record)| record.folder.as_ref()).any(FolderState::is_open)
     }
 
-    /// Returns `true` if `member` has published a snapshot of an agent that includes `version`.
+    /// Returns `true` if `member` reports a snapshot or a folder that includes `version` of the
+    /// data.
     #[must_use]
     pub fn has_heard_of(&self, name: &Name, member: NodeId, version: &Version) -> bool {
         let lineage = Lineage::of(name, self.local_view());
@@ -125,6 +131,8 @@ impl Node {
                 let computer = name_of(&self.gossip, order.executor).unwrap_or("A computer");
                 let text = format!("{computer} was lost while it replaced the files of {name}");
 
+                // The order lapses if the agent has meanwhile continued elsewhere or with other
+                // data.
                 let may_return = self.roster.role(order.executor).is_some();
                 if may_return && !has_lapsed(order, &Lineage::of(name, self.local_view())) {
                     let detail =

@@ -1,6 +1,6 @@
 //! Initial state of a node: identity and persisted data.
 //!
-//! The node can neither read a disk nor inspect its machine. The shell does both at every start,
+//! The node can neither read a disk nor inspect its machine. `covey-node` does both at every start,
 //! and passes the result to `Node::new` as a [`Restore`].
 
 use std::{collections::BTreeMap, sync::Arc};
@@ -33,7 +33,7 @@ pub struct Restore {
     pub seed: [u8; 32],
     /// Name of the node at its first start.
     pub default_name: String,
-    /// Data on disk, with an incarnation greater than all before.
+    /// Data on disk. Its incarnation, which counts the node's starts, has already been raised.
     pub stored: StoredState,
     /// Limits on the age and the size of the stored events.
     pub retention: Retention,
@@ -52,7 +52,7 @@ pub struct StoredState {
     pub shared: Vec<SharedWrite>,
     /// Snapshots of agent states.
     pub snapshots: Vec<(Name, Snapshot)>,
-    /// Data of agents, as the host keeps it.
+    /// For each agent, the list of its data snapshots on this node.
     pub catalogs: Vec<(Name, Arc<Catalog>)>,
     /// Stacks whose containers the previous process has left running.
     pub running_stacks: Vec<Name>,
@@ -61,10 +61,10 @@ pub struct StoredState {
     pub writes_since: Option<(Wall, u32)>,
     /// Variables that only this node stores.
     pub locals: Vec<(Name, LocalVariable)>,
-    /// Ranges of the events, by origin.
+    /// Sequence numbers of the stored events, by the node that created them.
     pub event_extents: BTreeMap<NodeId, SeqRange>,
-    /// Lower bound for new sequence numbers of this node: greater than all numbers used before a
-    /// loss of the disk; 1 if no disk was lost.
+    /// Lowest sequence number that this node may give to a new event; normally 1. If the node has
+    /// lost its disk, this is above all numbers that it used before, so that none is reused.
     pub events_from: u64,
     /// Latest events, oldest first; at most [`crate::event_store::EventStore::RECENT_CAPACITY`].
     pub events: Vec<Arc<EventRecord>>,
@@ -90,16 +90,16 @@ pub struct Machine {
     pub weight: u8,
     /// Maximum number of agents; set by the owner.
     pub max_agents: u32,
-    /// Ask of the idle node for a second of an agent's work, in thousandths of a credit; zero to
-    /// take no auctioned work.
+    /// Price that the idle node asks for a second of an agent's work, in thousandths of a credit;
+    /// zero to take no auctioned work.
     pub ask: u32,
     /// `true` if a battery powers the machine.
     pub battery: bool,
     /// `true` if the machine had a GPU at the start of the node.
     pub gpu: bool,
-    /// `true` if the system can confine programs.
+    /// `true` if the operating system can restrict programs to certain folders.
     pub can_confine: bool,
-    /// Name that the node derives from the host name; `None` if an option states the name.
+    /// Node name derived from the host name; `None` if the name was given explicitly.
     pub host_name: Option<String>,
 }
 

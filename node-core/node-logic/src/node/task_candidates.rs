@@ -52,7 +52,8 @@ impl Node {
         candidates
     }
 
-    /// Creates the candidate for an agent, of whose capabilities the task needs `required_count`.
+    /// Describes an agent as a candidate for a task that needs `required_count` of its
+    /// capabilities.
     fn task_candidate(&self, name: NameView, required_count: usize) -> TaskCandidate {
         let extra_capabilities = name.capabilities.len().saturating_sub(required_count);
         let concurrency = match desired_state(&self.gossip, &name.id) {
@@ -70,16 +71,19 @@ impl Node {
         }
     }
 
-    /// Returns the nodes that would run a program of the submitter as an agent; none if the
-    /// submitter is no longer an operator.
+    /// Returns the nodes that may run the jobs of a queue. These are the nodes that would also run
+    /// the submitter's program as an agent. There are none if the submitter is no longer an
+    /// operator.
     ///
-    /// Each node takes as many jobs of one level as it has CPUs.
+    /// The concurrency of each node is its number of CPUs.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
         let members = self.supervision.candidates(self.local_view());
         let submitter =
             members.iter().find(|member| job.is_from(member.node) && member.role >= Role::Operator);
         let Some(submitter) = submitter else { return Vec::new() };
 
+        // Make up an agent for the jobs, and ask placement where that agent would be allowed to
+        // run.
         let owner = submitter.node;
         let spec = stand_in_spec(job, owner);
         let intent = Intent {
@@ -126,7 +130,8 @@ fn stand_in_spec(job: &JobQueue, owner: NodeId) -> AgentSpec {
     let shares_paths = job.isolation == Isolation::SharedPaths;
     let program = Program {
         confinement: if is_confined { Some(Confinement::default()) } else { None },
-        // Placement depends only on the isolation, so any folder stands for the jobs' paths.
+        // Placement only asks whether the program uses a folder of the computer, not which one. So
+        // an empty path will do.
         folder: if shares_paths { Some(String::new()) } else { None },
         ..Program::default()
     };

@@ -41,7 +41,8 @@ pub struct StatusView {
     pub nodes_known: u32,
     pub agents_running: u32,
     pub agents_known: u32,
-    /// Number of live members whose last digest equalled the local digest, including this node.
+    /// Number of live members, including this node, whose replicated state matched this node's at
+    /// the last comparison.
     pub converged: u32,
     /// Agent messages per second, over all live members.
     pub messages_per_s: u32,
@@ -60,7 +61,7 @@ pub struct StatusView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub frozen: Option<FreezeView>,
-    /// Open questions that the user of this node may answer. Clients read the forms that they show.
+    /// Open questions that the user of this node may answer. Clients fetch their forms separately.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<OpenQuestionView>>")]
     pub questions: Vec<OpenQuestionView>,
@@ -105,7 +106,7 @@ pub struct NodeView {
     pub role: Role,
     /// Liveness, as judged by this node.
     pub state: NodeState,
-    /// Start of the state.
+    /// Time since which the node has been in this state.
     pub since: Wall,
     pub version: String,
     /// Operating system.
@@ -123,26 +124,26 @@ pub struct NodeView {
     /// Agent messages handled in the last second.
     pub messages_per_s: u32,
     pub agents: u32,
-    /// Ask for a second of an agent's work, in thousandths of a credit; `None` if the node takes no
-    /// auctioned work.
+    /// Price for a second of an agent's work, in thousandths of a credit; `None` if the node takes
+    /// no auctioned work.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub ask: Option<Ask>,
     pub disk: DiskState,
     pub labels: BTreeMap<String, String>,
-    /// Permitted programs of remote users.
+    /// Whether the node runs programs that the users of other nodes have started.
     pub programs: ProgramPolicy,
     /// Cordon or drain with its reason; `None` for a node that accepts agents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub scheduling: Option<SchedulingView>,
-    /// Listening addresses of the fabric.
+    /// Addresses at which the node listens for other members.
     pub addresses: Vec<String>,
     /// Start of the process.
     pub started: Option<Wall>,
     /// Link from this node; `None` to itself and while disconnected.
     pub link: Option<LinkView>,
-    /// Members with a different view of the node.
+    /// Members that disagree with this node about `state`.
     pub seen_by: Vec<PeerOpinionView>,
     /// Admin that admitted the node, or changed its role last; `None` for the founder.
     pub certified_by: Option<NodeId>,
@@ -160,7 +161,7 @@ pub struct NodeView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub temperature_c: Option<u32>,
-    /// Size of the volume of the data folder in MiB; `None` if not measured.
+    /// Size of the volume that holds Covey's data folder, in MiB; `None` if not measured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub disk_mib: Option<u32>,
@@ -207,7 +208,7 @@ impl From<GpuReading> for GpuView {
     }
 }
 
-/// View of a member by a remote member.
+/// Another member's opinion on whether a node is alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct PeerOpinionView {
     /// Observing member.
@@ -236,14 +237,14 @@ pub enum NodeState {
     Unseen,
 }
 
-/// Link, as measured by this node.
+/// Quality of the connection to a member, as measured by this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct LinkView {
     /// Median round trip of a heartbeat over a minute, in microseconds.
     pub rtt_us: u32,
     /// Time since the latest heartbeat, in milliseconds.
     pub silence_ms: u32,
-    /// `true` if the last digest of the member equalled the local digest.
+    /// `true` if the member's replicated state matched this node's at the last comparison.
     pub converged: bool,
     /// 95th percentile of the round trips of a minute, in microseconds.
     pub rtt_p95_us: u32,
@@ -251,7 +252,7 @@ pub struct LinkView {
     pub late_percent: u32,
 }
 
-/// Agent.
+/// Specification and current state of an agent, or of one of its replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AgentView {
     pub id: Name,
@@ -263,11 +264,11 @@ pub struct AgentView {
     pub traffic: Option<AgentTraffic>,
     /// Runtime, without the contents of its files.
     pub runtime: Runtime,
-    /// Ports: `http://NAME.localhost`, with the port of the panel, leads to the first HTTP port,
-    /// and `localhost:NUMBER` to a TCP port.
+    /// Ports of the agent. The first HTTP port is reached at `http://NAME.localhost`, with the port
+    /// number of the panel. A TCP port is reached at `localhost:NUMBER`.
     pub ports: Vec<Port>,
-    /// Numbers among them that only root could open at `localhost`, because another node runs the
-    /// stack.
+    /// Ports below 1024 of a stack that runs on another node. This node would need root rights to
+    /// forward them from `localhost`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<u16>>")]
     pub remote_ports: Vec<u16>,
@@ -285,7 +286,7 @@ pub struct AgentView {
     #[ts(optional)]
     pub health_note: Option<String>,
     /// Node that would take over after the loss of the hosting node; `None` without a definite
-    /// one. The views of a running node add it from [`Node::takeovers`](super::Node::takeovers).
+    /// one. `covey-node` fills this in from [`Node::takeovers`](super::Node::takeovers).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub takeover: Option<TakeoverView>,
@@ -317,7 +318,7 @@ pub struct AgentView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub data: Option<DataView>,
-    /// Places to which the agent may write, and that no snapshot includes.
+    /// Folders and volumes that the agent may write to, but that no snapshot includes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[ts(optional, as = "Option<Vec<UnprotectedPlace>>")]
     pub unprotected: Vec<UnprotectedPlace>,
@@ -408,14 +409,14 @@ pub struct DataView {
 pub struct CandidateView {
     pub node: NodeId,
     pub name: String,
-    /// Score by the agent's strategy, the highest wins; `None` for an excluded node. Rendezvous
-    /// score, idle percent of a CPU, or share of the node that the agent would have.
+    /// Score of the node, where the highest wins; `None` for an excluded node. Depending on the
+    /// agent's strategy, it is a hash, the idle percent of a CPU, or the agent's share of the node.
     pub score: Option<u32>,
-    /// Ask of the node, if the agent is placed by auction: the lowest wins, raised by placements
-    /// since the ask.
+    /// Price of the node if the agent is placed by auction; the lowest wins. It includes a
+    /// surcharge for the agents that were placed there since the node published its price.
     pub ask: Option<Ask>,
-    /// Number of other replicas of the agent in the same location; the fewest take precedence over
-    /// the highest score.
+    /// Number of other replicas of the agent in the same location. A node with fewer of them wins
+    /// regardless of the score.
     pub colocated_replicas: u32,
     /// Violated constraints, as sentences.
     pub excluded: Vec<String>,

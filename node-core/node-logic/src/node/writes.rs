@@ -25,7 +25,9 @@ impl Node {
         };
         let GossipDelta::Shared(writes) = delta else { return };
 
-        // A write that is no longer current may belong to the cluster that this node has left.
+        // Forwarded writes are signed already. An own write is signed only if it is still current:
+        // this node may have changed clusters since the message was queued, and must not sign a
+        // write from the old cluster for the new one.
         let shared = self.gossip.shared();
         writes.retain(|write| {
             if write.signature.is_some() {
@@ -37,8 +39,8 @@ impl Node {
         signature::sign(&self.key, self.cluster(), writes);
     }
 
-    /// Merges the received writes that are valid. This is the only way by which the write of a
-    /// different node enters the state, whether its writer sent it or not.
+    /// Merges the received writes that are valid. Every write of another node passes through here,
+    /// whether it came from its writer or was forwarded.
     pub(super) fn on_writes(&mut self, now: Now, writes: Vec<SharedWrite>) {
         // Limits and certificates come first, because they decide about all other writes.
         let (membership_writes, other_writes): (Vec<_>, Vec<_>) =
@@ -72,8 +74,8 @@ impl Node {
                 }
             }
 
-            // After a round without progress the rest is dropped. Anti-entropy sends a write again
-            // whose precondition is still missing.
+            // After a round without progress, the rest is dropped. If a write only lacked a
+            // certificate that has yet to arrive, a later synchronization brings the write again.
             if pending.len() == count_before {
                 break;
             }
@@ -87,7 +89,8 @@ impl Node {
         let SharedWrite { key, stamp, value, .. } = write;
         let shared = self.gossip.shared();
 
-        // A backup of a node that left must not replace the departure.
+        // A departure is never overwritten. Otherwise, a node that has left and is restored from a
+        // backup could replace it.
         let is_final = matches!(key, SharedKey::Left(..)) && shared.stamp(key).is_some();
 
         !is_final

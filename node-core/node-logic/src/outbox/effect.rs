@@ -45,7 +45,7 @@ pub enum Effect {
     },
     /// Closes all fabric connections to a peer.
     Disconnect { peer: NodeId },
-    /// Sets the `Hello` with which the lobby responds to a hello, and which discovery announces.
+    /// Sets how this node introduces itself, both in the lobby and in discovery announcements.
     SetHello(Hello),
     /// Sends a request in the lobby.
     LobbyRequest { ticket: Ticket, to: NodeId, request: LobbyRequest },
@@ -59,11 +59,10 @@ pub enum Effect {
     LobbyAnswer { ticket: Ticket, answer: LobbyAnswer },
     /// Writes records durably and atomically, in the order of the effects.
     Append { ticket: Ticket, records: Vec<StoreRecord> },
-    /// Archives the state that this node leaves behind on joining a different cluster, with the
-    /// replicated state of the Raft group, in a readable format. Completes before the following
-    /// effects.
+    /// Saves a readable archive of the state that this node leaves behind when it joins another
+    /// cluster, including the state of the Raft group. Completes before the following effects.
     Archive(Box<ExportedState>),
-    /// Reads stored events of one origin.
+    /// Reads stored events that the node `origin` created.
     LoadEvents {
         ticket: Ticket,
         origin: NodeId,
@@ -94,7 +93,7 @@ pub enum Effect {
     /// [`Input::Lease`](crate::Input::Lease).
     Claim {
         lock: LockKey,
-        /// Unique identifier of the claim.
+        /// Unique id of this request, which the responses and the release refer to.
         claim: Epoch,
         lease: Duration,
     },
@@ -122,8 +121,9 @@ pub enum Effect {
     },
     /// Performs an operation on the data of an agent; ends in [`Input::Data`](crate::Input::Data).
     Data { name: Name, operation: DataOperation },
-    /// Ends the instance of a stack, and leaves its containers and its open data folder to the next
-    /// instance; ends in `AgentExited`. Any other instance is stopped within `grace`.
+    /// Stops supervising a stack, but leaves its containers running on their data folder, so that
+    /// the next instance can attach to them. An agent that is not a stack is stopped within
+    /// `grace`. Ends in `AgentExited`.
     DetachAgent { name: Name, epoch: Epoch, grace: Duration },
     /// Stops an agent, and kills it after `grace`; ends in `AgentExited`.
     StopAgent {
@@ -134,7 +134,7 @@ pub enum Effect {
     },
     /// Sets the route of messages for `name`, or removes the route with `None`.
     Route { name: Name, route: Option<Route> },
-    /// Sets the members that requests to services avoid, and the spares that serve instead.
+    /// Sets the silent members that requests should avoid, and the spare instances to use instead.
     Detours(Detours),
     /// Sets the loopback TCP ports at which this node accepts connections, each for an agent on a
     /// different node.
@@ -144,9 +144,9 @@ pub enum Effect {
     Listen(BTreeMap<u16, Name>),
     /// Sets the TCP ports at which this node accepts connections from its containers.
     ///
-    /// The address is not loopback, so the map includes the agents of this node. Ports that are no
-    /// longer listed are closed before the next effect, which may start a program that listens at
-    /// all addresses.
+    /// Containers cannot use this computer's loopback address, so unlike [`Self::Listen`], the map
+    /// also includes this node's own agents. Ports that are no longer listed are closed before the
+    /// next effect, which may start a program that listens at all addresses.
     ListenForContainers(BTreeMap<u16, Name>),
     /// Sets the further addresses of agents on this node, such as those for the local network.
     ///
@@ -197,8 +197,8 @@ pub struct Expiry {
     pub before: Wall,
     /// Maximum size of the remaining events, in bytes.
     pub bytes: u64,
-    /// This node, and the highest number of its events that may be dropped: later events are on no
-    /// other disk.
+    /// The id of this node, and the highest sequence number of its own events that may be dropped.
+    /// Later events must stay, because no other node has a copy yet.
     pub own: (NodeId, u64),
 }
 

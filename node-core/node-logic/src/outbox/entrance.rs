@@ -1,7 +1,8 @@
 //! Addresses under which a node serves agents, beyond `NAME.localhost` and their local TCP ports.
 //!
-//! An *entrance* is a node as far as it serves agents to *devices*: phones and other machines on
-//! the LAN that do not run Covey. The node computes this table, and the shell opens the ports.
+//! *Devices* are phones and other machines on the LAN that do not run Covey. They reach agents
+//! through a node, which acts as their *entrance* to the cluster. The node computes this table, and
+//! `covey-node` opens the ports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,15 +17,15 @@ pub struct Entrance {
     pub announced: BTreeMap<Name, u16>,
     /// Owner of each host name in the cluster; a name may begin with `*.`.
     pub hosts: BTreeMap<String, Name>,
-    /// Agents whose clients keep their replica.
+    /// Agents with sticky sessions: a client is sent to the same replica each time.
     pub with_affinity: BTreeSet<Name>,
     /// Compose stacks. They expect the true address of a client, which the gateway cannot give.
     pub stacks: BTreeSet<Name>,
-    /// Published numbers of HTTP ports, on loopback.
+    /// Agents whose HTTP port is published under a fixed number on loopback, by that number.
     pub published: BTreeMap<u16, Name>,
-    /// Published numbers of HTTP ports, for devices.
+    /// Like `published`, but open to devices.
     pub lan_published: BTreeMap<u16, Name>,
-    /// TCP ports, for devices.
+    /// Agents whose TCP ports are open to devices, by port number.
     pub lan_tcp: BTreeMap<u16, Name>,
 }
 

@@ -1,4 +1,4 @@
-//! State that a node leaves behind on joining a different cluster.
+//! State of a node before it joins another cluster: what it takes along, and what stays behind.
 
 use std::sync::Arc;
 

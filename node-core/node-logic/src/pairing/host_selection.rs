@@ -1,4 +1,4 @@
-//! Choice of the host that a lone node with a join key asks to join.
+//! Choice of the *host*: the member that a node with a join key asks for admission.
 //!
 //! A *join key* is a reusable invite, with which a node joins without any user. The node asks one
 //! nearby member of the key's cluster after another, and backs off from each that fails.
@@ -22,11 +22,11 @@ pub(super) struct HostCandidate {
 }
 
 impl Pairing {
-    /// Returns the next node to ask among those that claim the cluster of the join key; `None` if
-    /// this node asks no host.
+    /// Returns the next node to ask among the nearby nodes that announce the join key's cluster;
+    /// `None` if there is none, or if this node is not looking for a host now.
     ///
-    /// Among the nodes that are due at `at`, admins come first, since the remaining members only
-    /// refer to them. Then comes the node with the fewest failures.
+    /// Among the nodes that may be asked at `at`, admins come first, because other members can only
+    /// refer the joiner to an admin. After that, the node with the fewest failures is preferred.
     pub(super) fn candidate(&self, at: Instant) -> Option<HostCandidate> {
         let cluster = self.join_key?.cluster;
         let is_asking = self.attempt.as_ref().is_some_and(JoinAttempt::is_live);
@@ -60,8 +60,8 @@ impl Pairing {
         assert!(result.is_ok(), "P3: a node that cannot send a join request selected a host");
     }
 
-    /// Records a failed join request. No refusal is final, because an admin may lack a new key for
-    /// a moment.
+    /// Delays the next request to a host after a failure. The host is never given up, because a new
+    /// join key may simply not have reached it yet.
     pub(super) fn record_request_end(&mut self, at: Instant, host: NodeId) {
         let jitter = Duration::from_millis(self.rng.next_u64() % 1000);
         if let Some(neighbour) = self.nearby.get_mut(host) {

@@ -28,7 +28,7 @@ struct ListedInvite {
 
 impl Invites {
     const CAPACITY: usize = 32;
-    /// Maximum time to live, which limits the harm of a forgotten copy.
+    /// Maximum lifetime of an invite, which limits the harm if someone finds a forgotten one.
     pub(super) const MAX_TTL: Duration = Duration::from_hours(24 * 30);
 
     pub(super) fn is_full(&self) -> bool {

@@ -27,7 +27,7 @@ pub(super) struct JoinRequests {
     issued: BTreeMap<NodeId, IssuedCertificate>,
 }
 
-/// Slot that a request which ended early still occupies.
+/// Slot that stays occupied for a moment after its request has ended early.
 #[derive(Debug)]
 struct Cooldown {
     /// Address from which the request came.
@@ -71,11 +71,12 @@ pub(super) enum Approval {
     Confirmed,
 }
 
-/// Certificate issued by this node, kept until its delivery is certain.
+/// Certificate that this node has issued. It is kept for a while, so that it can be sent again if
+/// the response to the joiner is lost.
 #[derive(Clone, Debug)]
 pub(super) struct IssuedCertificate {
     pub(super) certificate: Certificate,
-    /// `None` if a user accepted the node.
+    /// Details of the invite's use; `None` if a user accepted the node instead.
     pub(super) redemption: Option<Redemption>,
     /// Time at which the certificate is dropped.
     until: Instant,
@@ -86,7 +87,7 @@ pub(super) struct IssuedCertificate {
 pub(super) struct Redemption {
     /// Nonce of the joiner, which identifies a repeated request.
     pub(super) nonce: Nonce,
-    /// Proof of this node.
+    /// Proof, for the joiner, that this node knows the invite.
     pub(super) proof: HostProof,
 }
 
@@ -154,7 +155,8 @@ impl JoinRequests {
         let is_backing_off = self.refusals.get(&node).is_some_and(|refusal| refusal.until > at);
         let is_full = self.requests.len() + self.cooldowns.len() >= Self::CAPACITY;
 
-        // The share is per address, because a stranger can create any number of node keys.
+        // The limit applies per IP address. A limit per node would not help, because an attacker
+        // can create any number of node keys.
         let open = self.requests.values().filter(|request| request.source == source).count();
         let cooling = self.cooldowns.iter().filter(|cooldown| cooldown.source == source).count();
         let exceeds_share = open + cooling >= Self::MAX_PER_SOURCE;
@@ -195,6 +197,7 @@ impl JoinRequests {
         self.close(node);
 
         let earlier_refusals = self.refusal_count(node);
+        // Six doublings already exceed the maximum, and the cap keeps the shift from overflowing.
         let factor = 1 << earlier_refusals.min(6);
         let back_off = Self::MIN_BACK_OFF.saturating_mul(factor).min(Self::MAX_BACK_OFF);
 

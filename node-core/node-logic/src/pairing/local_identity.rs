@@ -1,8 +1,8 @@
 //! Identity of a node during pairing: name, cluster and certificate.
 //!
-//! Pairing has no access to the roster, so the node passes it this summary whenever something in it
-//! changes. It is all that pairing needs to introduce the node, and to issue and check
-//! certificates.
+//! Pairing has no access to the list of members, so the node passes it this summary whenever
+//! something in it changes. It is all that pairing needs to introduce the node, and to issue and
+//! check certificates.
 
 use std::collections::BTreeSet;
 
@@ -30,7 +30,7 @@ pub struct LocalIdentity {
     pub certificate: Certificate,
     /// Private key of the node, which signs the certificates that it issues.
     pub key: SigningKey,
-    /// Fabric addresses of the node.
+    /// Addresses of the node on the fabric, the network that only members may enter.
     pub addresses: Vec<String>,
     /// Every member of the cluster, including the node.
     pub members: BTreeSet<NodeId>,
@@ -62,7 +62,8 @@ impl LocalIdentity {
         self.admits() && self.certificate.verify(self.cluster(), wall).is_ok()
     }
 
-    /// Returns `true` if the role and the chain of this node permit issuing certificates.
+    /// Whether this node is an admin, and its certificate chain is short enough to be extended by
+    /// one more link for a new member.
     fn admits(&self) -> bool {
         let has_room = self.certificate.links.len() < Certificate::MAX_LINKS;
         has_room && self.revoked.role(&self.certificate) == Some(Role::Admin)

@@ -1,9 +1,11 @@
 //! Secrets of invites, and the proofs of both sides.
 //!
-//! The secret yields an Ed25519 key pair. The joiner signs with the private key, and the members
-//! store the public key, the verifier. The host proves in turn that it knows the verifier, which is
-//! never sent in the lobby: an admin that was removed before the invite existed cannot pose as a
-//! host.
+//! An invite lets a new node, the joiner, enter a cluster through one of its admins, the host. An
+//! Ed25519 key pair is derived from the invite's secret. The joiner signs with the private key, and
+//! the members store the public key, which we call the verifier.
+//!
+//! The host proves in turn that it knows the verifier. Only members ever receive the verifier, so
+//! an admin that was removed before the invite was created cannot pose as a host.
 
 use covey_types::{certificate::Certificate, ids::NodeId};
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
@@ -16,8 +18,8 @@ use crate::{
 /// Public key of an invite.
 pub(super) struct Verifier(pub(super) [u8; 32]);
 
-/// Pairing that a proof is valid for. The transport authenticates both keys, so a relayed proof is
-/// invalid.
+/// The one exchange for which a proof is valid. The transport authenticates both node ids, so an
+/// attacker cannot relay a proof over a connection of its own.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ProofContext {
     pub(super) joiner: NodeId,
@@ -40,12 +42,13 @@ impl InviteKey {
         self.verifier().id()
     }
 
-    /// Returns the key with its last four bytes derived from the others and from the latest
-    /// succession in `certificate`; unchanged if there is no succession.
+    /// Ties the key to the latest succession in `certificate`, if there is one.
     ///
-    /// A succession is the link by which a member makes itself an admin after the loss of all
-    /// admins. Any member knows the verifier and can sign such a link. A joiner therefore accepts
-    /// only the succession that the creator of the invite had.
+    /// A succession is the certificate link by which a member makes itself an admin after all
+    /// admins were lost. Any member can sign such a link, and also knows the verifier, so it could
+    /// pose as a host. To prevent that, the invite's creator replaces the last four bytes of the
+    /// secret with a hash that covers its own succession. The joiner repeats this with the host's
+    /// certificate, and accepts the host only if the key comes out unchanged.
     pub(super) fn bound_to(mut self, certificate: &Certificate) -> Self {
         let Some(link) = certificate.links.iter().rfind(|link| link.is_succession()) else {
             return self;

@@ -8,7 +8,7 @@ use covey_types::ids::{Name, NodeId};
 pub enum Operation {
     /// Move of an agent to another node.
     Move(Name),
-    /// Choice of this node for an agent, which may have files on the node chosen before.
+    /// Pinning of an agent to the given node, which may leave files behind on its previous node.
     Pin(Name, NodeId),
     /// Removal of an agent.
     Remove(Name),

@@ -13,7 +13,7 @@ use crate::{
     records::{Alert, Dismissal, ProblemReceipt, ReceiverId, SharedKey, SharedValue},
 };
 
-/// Identifies a problem across nodes, and while its sentence changes.
+/// Identifies a problem. The key is the same on all nodes, and stays when the wording changes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ProblemKey {
     pub rule: AlertRule,
@@ -86,8 +86,10 @@ pub(crate) fn dismissals(gossip: &GossipState) -> impl Iterator<Item = (ProblemK
     })
 }
 
-/// Iterates over alerts and dismissals, whose keys sort right before those of node names.
+/// Iterates over the range of shared values that contains all alerts and dismissals.
 fn entries(gossip: &GossipState) -> impl Iterator<Item = (&SharedKey, &SharedValue)> {
+    // Keys sort by their variant: `Alert`, then `Dismissal`, then `NodeName`. The range runs from
+    // the smallest possible `Alert` key to the smallest possible `NodeName` key.
     let lowest = NodeId([0; 32]);
     let first = SharedKey::Alert(AlertRule::NodeLost, Subject::Node(lowest));
     gossip.shared().range(first..=SharedKey::NodeName(lowest))

@@ -1,8 +1,9 @@
 //! Notifications, and the state of their delivery to each receiver.
 //!
-//! Messages are not queued. The node computes the next message that each receiver lacks, and the
-//! shell, which does the I/O, attempts the delivery and reports the outcome. Failed attempts are
-//! repeated with exponential back-off.
+//! A receiver is an address to which the cluster reports its problems. Messages are not queued.
+//! Instead, the node computes the next message that each receiver lacks. The shell, which does the
+//! I/O, attempts the delivery and reports the outcome. Failed attempts are repeated with
+//! exponential back-off.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -16,8 +17,8 @@ use crate::records::{QuestionReceipt, ReceiverId};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notification {
     pub target: AlertTarget,
-    /// Number of attempts for this receiver whose outcome the node has handled. The shell makes one
-    /// attempt for each number, so a receiver gets one message at a time.
+    /// Number of completed attempts for this receiver. The shell makes only one attempt per number,
+    /// so the next message is not sent before the node has handled the outcome of this one.
     pub sequence: u64,
     pub content: NotificationContent,
 }
@@ -25,11 +26,12 @@ pub struct Notification {
 /// Content of a [`Notification`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NotificationContent {
-    /// A problem is open.
+    /// A problem is open. `episode` counts how often this problem has occurred.
     Problem { key: ProblemKey, episode: u64, problem: Box<ProblemView> },
-    /// The problem with the sentence `was` has ended in the way that `text` states.
+    /// A problem has ended. `was` describes the problem, and `text` says how it ended.
     Ending { key: ProblemKey, episode: u64, text: String, was: String },
-    /// A question waits for a person; `receipts` are those of the receiver after the delivery.
+    /// A question waits for a person. Once it is delivered, `receipts` becomes the list of
+    /// questions that the receiver has been sent.
     Question { id: u64, receipts: Vec<QuestionReceipt> },
     /// Deliveries have failed since this time, and the messages are no longer current.
     Missed { since: Wall },

@@ -98,11 +98,15 @@ impl ProblemView {
         Some(ProblemKey { rule: self.rule?, subject: self.subject.clone() })
     }
 
-    /// Returns a hash that tells apart problems with the same key. It changes when there is
-    /// something new for a user to see, such as the next failed update.
+    /// Returns a hash that tells apart problems with the same key. A one-time dismissal stores it,
+    /// so that the problem comes back when there is something new to see, such as the next failed
+    /// update.
     pub(crate) fn fingerprint(&self) -> u64 {
         use ProblemKind::{DataConflict, OperationFailed, SecretExposed, UpdateFailed};
 
+        // An incident is a single event, so a new text or time means a new incident. A lasting
+        // condition stays the same problem while its text changes. Parts that must not affect the
+        // hash are replaced with constants.
         let is_incident =
             matches!(self.kind, DataConflict | OperationFailed | SecretExposed | UpdateFailed);
         let text = if is_incident || self.is_notice() { self.text.as_str() } else { "" };

@@ -32,10 +32,11 @@ impl ProblemWatch {
     /// Interval between evaluations, each of which visits every agent. It is a tenth of the default
     /// of `alerts.after`.
     const EVALUATION_INTERVAL: Duration = Duration::from_secs(3);
-    /// Longest pause between evaluations that counts as overload and not as sleep.
+    /// Longest pause between evaluations that we put down to a busy computer. After a longer pause,
+    /// we assume that the computer was asleep.
     const MAX_GAP: Duration = Duration::from_secs(20);
-    /// Time for which a new steward sends nothing. The last attempt of its predecessor may take ten
-    /// seconds, and the receipt has to arrive.
+    /// Time for which a new steward sends nothing, to avoid duplicates. The previous steward's last
+    /// delivery may take ten seconds, and the record of its success still has to reach us.
     const HAND_OVER_TIME: Duration = Duration::from_secs(12);
 
     /// Returns `true` if the next evaluation is due.
@@ -51,6 +52,7 @@ impl ProblemWatch {
         open: impl Iterator<Item = &'a ProblemKey>,
         ended: impl Iterator<Item = &'a ProblemKey>,
     ) {
+        // We don't know what happened during an interruption, so all durations start over.
         if !self.is_current(now) {
             *self = Self { started: now.at, ..Self::default() };
         }
@@ -75,8 +77,9 @@ impl ProblemWatch {
         self.ended_since.get(key).is_some_and(|since| now.since(*since) >= span)
     }
 
-    /// Whether this node would see the problem if it existed. That is so if this observation has
-    /// found the problem before, or has lasted for the `detection_time` that it takes to find it.
+    /// Whether this node would see the problem if it still existed. A node that has just started
+    /// needs `detection_time` to find a problem, and must not take it for solved in the meantime.
+    /// There is no need to wait if the node has found the problem once already.
     pub(crate) fn would_see(
         &self,
         key: &ProblemKey,
@@ -86,7 +89,7 @@ impl ProblemWatch {
         self.seen.contains(key) || now.since(self.started) >= detection_time
     }
 
-    /// Returns `true` if this node has been the steward for long enough to know all receipts.
+    /// Whether this node has been the steward for long enough to know what was already delivered.
     pub(crate) fn may_send(&self, now: Now) -> bool {
         self.is_current(now)
             && self.steward_since.is_some_and(|since| now.at.since(since) >= Self::HAND_OVER_TIME)

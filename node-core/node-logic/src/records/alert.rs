@@ -1,8 +1,9 @@
 //! Shared values about problems: alerts, dismissals, and receipts of notifications.
 //!
 //! One member at a time, the steward, raises alerts and sends notifications. These records are
-//! replicated so that its successor knows what has been announced already. The `problems` module
-//! describes the whole process.
+//! replicated so that the next steward knows what has been announced already. A problem is
+//! identified by a rule, such as "disk almost full", and a subject, such as a computer. The
+//! `problems` module describes the whole process.
 
 use covey_types::{
     alert::{AlertRule, ProblemKind, ProblemSeverity, Subject},
@@ -22,7 +23,7 @@ pub struct Breach {
     pub value: i64,
 }
 
-/// Record of the latest lasting problem of a rule and a subject.
+/// Record of a problem that has lasted. Only the latest occurrence is kept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {
     /// Number of this occurrence of the problem. It is a count, so that two concurrent stewards
@@ -62,7 +63,8 @@ impl Alert {
 /// Decision of a user to hide the problems of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Dismissal {
-    /// Covers present and future problems. Dismissing a notice does not hide graver problems.
+    /// Covers current and future problems. `only_notices` is set if the user dismissed a mere
+    /// notice, so that a more severe problem is still shown.
     Always { only_notices: bool },
     /// Covers the problems that were open at the time.
     Once {
@@ -70,7 +72,7 @@ pub enum Dismissal {
         by: NodeId,
         /// [`Alert::episode`] of the problems; `None` for notices, which have no alert.
         episode: Option<u64>,
-        /// Fingerprints of the problems.
+        /// Hashes of the dismissed problems, which tell them from later ones with the same key.
         fingerprints: Vec<u64>,
     },
 }

@@ -6,11 +6,12 @@
 use covey_types::{agent::Intent, hlc::Stamp, ids::NodeId};
 use serde::{Deserialize, Serialize};
 
-/// Changes that hosts make to an intent without a user. A host may be a worker, which writes no
-/// intents.
+/// Changes that an agent's host makes to the intent without a user. They are stored separately
+/// because the host may only have the worker role, which is not allowed to write intents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Amendment {
-    /// Stamp of the amended intent. The amendment lapses with the next command of a user.
+    /// Timestamp of the intent that is amended. A user's next command writes an intent with a new
+    /// timestamp, and the amendment then no longer applies.
     pub of: Stamp,
     /// `true` if the agent has completed its work.
     pub finished: bool,

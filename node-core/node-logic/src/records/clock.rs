@@ -84,9 +84,9 @@ impl<W: Ord + Clone> VectorClock<W> {
 
     /// Removes the writers that match `is_settled`.
     ///
-    /// Pruning is safe for a writer whose earlier writes can no longer reappear, and whose count
-    /// continues from its last value. A write may then be treated as concurrent with its successor
-    /// for a while, but never as superseded by a write that was unaware of it.
+    /// A writer can be pruned safely if its earlier writes can no longer reappear, and if it never
+    /// restarts its count. At worst, a write then looks concurrent for a while with the write that
+    /// replaced it. The harmful mistake, treating a concurrent write as replaced, cannot happen.
     pub fn prune(&mut self, is_settled: impl Fn(&W) -> bool) {
         self.0.retain(|writer, _| !is_settled(writer));
     }

@@ -3,6 +3,10 @@
 //! Each node publishes which snapshots of an agent's data folder it stores. From these records,
 //! every member derives the holder, which is the node that used the folder last, and the head,
 //! which is the snapshot that the agent continues from.
+//!
+//! A folder is *open* from the start of the agent until the final snapshot after its end, so it may
+//! have changes that are in no snapshot. A *replacement* overwrites files in the folder at a user's
+//! request, for example to restore a backup.
 
 use covey_types::{
     ContentId,
@@ -21,8 +25,8 @@ pub struct DataRecord {
     pub tips: Vec<DataSnapshot>,
     /// State of the agent's folder, if the node has one.
     pub folder: Option<FolderState>,
-    /// Oldest version that still counts as current, because the changes that it lacks are within
-    /// the agent's limit for data loss; `None` if there is none, or the folder is not open.
+    /// Oldest version from which another node could take over without losing more changes than the
+    /// agent's limit allows; `None` if there is no such version, or the folder is not open.
     pub current: Option<Version>,
     /// Reason why the latest snapshot of the folder failed.
     pub failure: Option<String>,
@@ -38,10 +42,11 @@ pub struct DataRecord {
     /// `true` if the open folder was not compared with its newest snapshot in the last seconds.
     #[serde(default)]
     pub is_unverified: bool,
-    /// Files of the tips that the disk has damaged, and that no member could repair so far.
+    /// Contents of the `tips` that are damaged on this disk, and that no member has repaired yet.
     #[serde(default)]
     pub damaged: Vec<ContentId>,
-    /// Patterns of the excluded files that the node has set aside.
+    /// Patterns of files that are excluded from snapshots, and that the node has set aside so that
+    /// they are not deleted with the folder.
     #[serde(default)]
     pub stashed: Vec<String>,
 }
@@ -80,12 +85,12 @@ impl Discarded {
 /// Latest replacement of an agent's files: an order that its executor overwrites with the outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReplacementRecord {
-    /// The signer wants the files replaced.
+    /// A user wants the files replaced.
     Ordered(Box<ReplacementOrder>),
-    /// The signer has recorded the new files as a snapshot.
+    /// The executor has recorded the new files as a snapshot.
     Done {
         id: u64,
-        /// Change of that snapshot, if the replacement belongs to a rollback.
+        /// Identifies that snapshot, if the replacement is part of a rollback.
         #[serde(default)]
         rollback: Option<Change>,
     },
@@ -99,8 +104,9 @@ pub struct ReplacementOrder {
     pub replacement: Replacement,
     /// Only node that may execute the order, so that it takes effect at most once.
     pub executor: NodeId,
-    /// Version of the head that the signer knew.
+    /// Version of the head, as the ordering node knew it.
     pub head: Version,
-    /// Node and term of the holder that the signer knew. The order lapses with the next holder.
+    /// The holder and its term (a number that grows with each new holder), as the ordering node
+    /// knew them. The order becomes void when the holder changes.
     pub holder: Option<(NodeId, u64)>,
 }

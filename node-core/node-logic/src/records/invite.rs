@@ -1,4 +1,7 @@
-//! Invites, as joiners hold them and as members store them.
+//! Invites, with which a new node (the joiner) enters a cluster without a user having to accept it.
+//!
+//! The joiner has the invite's secret. The members store only a public key derived from it, the
+//! verifier.
 
 use std::fmt;
 

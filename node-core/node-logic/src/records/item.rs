@@ -68,6 +68,7 @@ pub enum NodeRecordKey {
     Later(Arc<LaterValue<Self>>),
 }
 
+// Implements serde for these enums in such a way that unknown variants are decoded as `Later`.
 open!(NodeRecordKey, NodeRecord, SharedKey, SharedValue);
 
 /// Membership of a node or agent in a group.
@@ -132,7 +133,8 @@ pub struct StartFailure {
     pub at: Wall,
     /// Missing requirement and remedy.
     pub error: String,
-    /// `true` if the node offers another attempt, which it gets if no other node is left.
+    /// `true` if the node is ready to try again. It only does so if no other node can run the
+    /// agent.
     #[serde(default)]
     pub is_due: bool,
 }
@@ -145,12 +147,13 @@ impl StartFailure {
     pub const REFUSED_PULL: &str = "cannot be pulled";
 }
 
-/// New node of a handed-off agent, published so that nodes which have not received the new node's
-/// record do not treat the agent as lost.
+/// Pointer that a node publishes after handing an agent off to another node. Without it, members
+/// that have not yet heard from the new node would take the agent for lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForwardingRecord {
     pub to: NodeId,
-    /// Version of the new node's agent records that contains the agent; it supersedes this record.
+    /// First version of the new node's records that lists the agent. A member that has this version
+    /// no longer needs the pointer.
     pub version: RecordVersion,
 }
 
@@ -174,7 +177,7 @@ pub struct RecordVersion {
 pub enum SharedKey {
     /// Membership certificate of a node.
     Member(NodeId),
-    /// Limit on the certificates of a node.
+    /// Revocation that removes or demotes a node.
     Revoked(NodeId),
     /// Specification of an agent.
     Spec(Name),
@@ -184,7 +187,7 @@ pub enum SharedKey {
     Assignment(Name),
     /// Scheduling setting of a node.
     Scheduling(NodeId),
-    /// Backend of a namespace.
+    /// Choice of how the names in a namespace are registered.
     Namespace(String),
     /// Rebalance plan, of which there is one at a time.
     Rebalance,
@@ -216,11 +219,12 @@ pub enum SharedKey {
     Left(NodeId, u32),
     /// Invite or join key.
     Invite(InviteId),
-    /// Readers of a secret; in effect while the node owns the secret.
+    /// Readers of a secret. The list applies only while the given node owns the secret.
     SecretReaders(SecretName, NodeId),
-    /// Successors of lost admins that the user of a node has confirmed.
+    /// Members that made themselves admins after all admins were lost, as far as the given node's
+    /// user has confirmed them.
     Successors(NodeId),
-    /// Amendment of the intent of an agent or a replica.
+    /// Changes that the host of an agent or a replica has made to its desired state.
     Amendment(Name),
     /// Slot in the history of an agent's specification.
     SpecVersion(Name, u8),
@@ -234,11 +238,11 @@ pub enum SharedKey {
     TlsAuthority,
     /// Node that was given the private key of the authority with this [`TlsAuthority::id`].
     TlsKeyHolder(u64, NodeId),
-    /// Key for the models.
+    /// API key for language models.
     ModelKey(ModelKeyId),
-    /// Budget of a key for the models.
+    /// Token budget of an API key.
     ModelBudget(ModelKeyId),
-    /// Usage of the keys for the models, as a node has counted it.
+    /// Usage of the API keys, as a node has counted it.
     ModelKeyUsage(NodeId),
     /// Data set whose agent a person has removed.
     RemovedData(DataSetId),
@@ -295,7 +299,7 @@ pub struct Scheduling {
 pub enum SharedValue {
     /// Membership certificate of a node.
     Member(Arc<Certificate>),
-    /// Limit on the certificates of a node.
+    /// Revocation that removes or demotes a node.
     Revoked(Arc<Revocation>),
     /// Specification of an agent.
     Spec(Arc<AgentSpec>),
@@ -309,7 +313,7 @@ pub enum SharedValue {
     Rebalance(Arc<RebalancePlan>),
     /// Tombstone.
     Deleted,
-    /// Backend of a namespace.
+    /// Choice of how the names in a namespace are registered.
     Namespace(NameBackend),
     /// Hybrid-clock time of the cleanup of a namespace; earlier claims are removed.
     Cleanup((Wall, u32)),
@@ -335,15 +339,16 @@ pub enum SharedValue {
     Freeze(Arc<Freeze>),
     /// LAN addresses of a node.
     LanAddresses(Vec<LanAddress>),
-    /// Limit that a node set on itself when it left.
+    /// Statement by which a node ended its own membership.
     Left(Arc<Departure>),
     /// Invite or join key.
     Invite(Arc<InviteRecord>),
     /// Readers of a secret.
     SecretReaders(Arc<Audience>),
-    /// Certificates that end with a succession, oldest first. Only their writer acts on them.
+    /// Certificates of members that made themselves admins, oldest first. Only the node that wrote
+    /// this list trusts them because of it.
     Successors(Arc<Vec<Certificate>>),
-    /// Amendment of the intent of an agent or a replica.
+    /// Changes that the host of an agent or a replica has made to its desired state.
     Amendment(Arc<Amendment>),
     /// Version of an agent's specification.
     SpecVersion(Arc<SpecVersion>),
@@ -357,11 +362,11 @@ pub enum SharedValue {
     TlsAuthority(Arc<TlsAuthority>),
     /// Mark of a node that was given the private key of a certificate authority.
     TlsKeyHolder,
-    /// Key for the models.
+    /// API key for language models.
     ModelKey(Arc<ModelKeyRecord>),
-    /// Budget of a key for the models.
+    /// Token budget of an API key.
     ModelBudget(Arc<TokenBudget>),
-    /// Usage of the keys for the models, as a node has counted it.
+    /// Usage of the API keys, as a node has counted it.
     ModelKeyUsage(Arc<KeyUsageRecord>),
     /// Mark of a data set whose agent a person has removed.
     RemovedData,
@@ -371,7 +376,8 @@ pub enum SharedValue {
     Portable,
     /// Latest replacement of the files of an agent or a replica.
     Replacement(Arc<ReplacementRecord>),
-    /// Stamps of the edits of a specification that the signer knew at its own edit.
+    /// Stamps of the earlier edits that a node had seen when it edited a specification. They reveal
+    /// whether it overwrote a concurrent edit.
     Edit(Arc<Vec<Stamp>>),
     /// Services of a stack that a person has stopped.
     StoppedServices(Arc<StoppedServices>),
@@ -395,7 +401,7 @@ impl SharedKey {
         }
     }
 
-    /// Returns `true` for the key of a revocation or a departure.
+    /// Returns `true` for a revocation or a departure. Both limit what a node's certificates grant.
     #[must_use]
     pub fn is_limit(&self) -> bool {
         matches!(self, Self::Revoked(_) | Self::Left(..))

@@ -50,7 +50,7 @@ pub struct MigrationStatus {
     pub cause: Option<MoveCause>,
 }
 
-/// Progress of a drain.
+/// Progress of a drain, in which a node hands all its agents off to other nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DrainProgress {
     /// Deadline of the drain.
@@ -100,8 +100,8 @@ impl RebalancePlan {
     }
 }
 
-/// Freeze of placement. The stamp of the shared value records the author and the time of the
-/// freeze.
+/// A user's order to keep all running agents where they are. Its author and time are not stored
+/// here, because every shared value carries them anyway.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Freeze {
     /// Agents that each node held at the time of the freeze. They stay on that node.
@@ -114,6 +114,6 @@ pub struct PlannedMove {
     pub name: Name,
     pub from: NodeId,
     pub to: NodeId,
-    /// Reason for the user.
+    /// Reason for the move, as shown to the user.
     pub reason: String,
 }

@@ -10,8 +10,10 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
-/// API key for the models. Its budget is a separate shared value. Otherwise a member that has not
-/// heard of a revocation could undo it by changing the budget.
+/// API key for language models.
+///
+/// The key's budget is stored separately. If it were part of this record, a member that has not
+/// heard of the key's revocation would bring the key back by changing the budget.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelKeyRecord {
     pub name: Name,
@@ -46,8 +48,8 @@ pub struct KeyUsageRecord {
 }
 
 impl ModelKeyRecord {
-    /// Returns the least role with which `writer` may create the key. A key gets the reservations
-    /// of its account, so only an admin creates keys for the owners of other nodes.
+    /// Returns the lowest role with which `writer` may create the key. A key can use everything
+    /// that its account has reserved, so only an admin may create one for another user's account.
     #[must_use]
     pub fn required_role(&self, writer: NodeId) -> Role {
         let is_own = self.account == Account::Owner(writer);
@@ -78,7 +80,8 @@ impl KeyUsage {
 }
 
 impl KeyUsageRecord {
-    /// Returns the part of a key's usage that counts on `date`.
+    /// Returns a key's usage on the day and in the month of `date`. Counts that were recorded for
+    /// another day or month read as zero.
     #[must_use]
     pub fn on(&self, date: UsageDate, key: ModelKeyId) -> KeyUsage {
         if self.date.month != date.month {

@@ -13,7 +13,7 @@ pub struct Profile {
     /// Name of the node, chosen by a user.
     pub name: String,
     pub labels: BTreeMap<String, String>,
-    /// Policy for running the programs of other nodes' users; `None` until the owner sets it.
+    /// Whether other members may run their programs on this node; `None` until the owner decides.
     ///
     /// Without a policy, programs of the cluster are permitted, since the owner chose to join or
     /// found the cluster.

@@ -26,7 +26,7 @@ pub struct WrappedKey {
     pub sealed: Option<SealedKey>,
 }
 
-/// Key that is encrypted for the holder of a node's identity.
+/// Key that is encrypted so that only one node can decrypt it, with its private key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SealedKey {
     /// Encapsulated key of HPKE: the public key of the ephemeral key pair.

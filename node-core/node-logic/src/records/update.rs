@@ -9,7 +9,8 @@ use std::sync::Arc;
 use covey_types::{agent::AgentSpec, event::Excerpt, hlc::Stamp, ids::Name};
 use serde::{Deserialize, Serialize};
 
-/// Version of a specification. Its signer owns the agent while an update has fallen back to it.
+/// Entry in the history of a specification. If an update falls back to this version, the node that
+/// wrote it becomes the agent's owner again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpecVersion {
     /// Number of the version, counted from 1.
@@ -24,14 +25,14 @@ impl SpecVersion {
     pub const CAPACITY: u8 = 10;
 }
 
-/// Update to the specification that its signer wrote last. Its stamp identifies the update.
+/// Update of an agent. It applies to the specification that the same node wrote just before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UpdateRecord {
     /// Stamp of the replaced specification.
     pub replaces: Stamp,
     /// Number of the version that takes effect again if the update fails.
     pub fallback: u32,
-    /// First of the preceding updates that failed, or were replaced before their end.
+    /// If the updates right before this one failed or were replaced midway, the first of them.
     pub unfinished_since: Option<Stamp>,
 }
 
@@ -43,7 +44,8 @@ pub struct UpdateFailure {
     /// Agent or replica that failed.
     pub instance: Name,
     pub reason: Excerpt,
-    /// `true` if the instance has passed its trial on data with which it does not continue.
+    /// `true` if the failure counts even though the instance has also passed its trial, because it
+    /// passed on a copy of the data that the agent no longer uses.
     #[serde(default)]
     pub overrides_pass: bool,
 }

@@ -85,8 +85,9 @@ impl MergeTerms {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LocalVariable {
     pub value: String,
-    /// Version from the wall clock, which grows with every write: a variable that was removed and
-    /// created again never repeats a version that a client may still hold.
+    /// Version, which grows with every write. It is taken from the wall clock, because a counter
+    /// would start over when the variable is removed and created again, and could then repeat a
+    /// version that a client still holds.
     pub version: u64,
     /// Value rule and permitted writers.
     pub terms: VariableTerms,

@@ -25,13 +25,13 @@ pub enum PeerState {
 }
 
 impl PeerState {
-    /// Returns `true` if the peer is alive or suspect, so that its node record is still in effect.
+    /// Whether the peer counts as online, so that the records it has published still apply.
     #[must_use]
     pub fn is_present(self) -> bool {
         matches!(self, Self::Alive | Self::Suspect)
     }
 
-    /// Returns `true` if the peer was present and is gone: no operation needs to wait for it.
+    /// Whether the peer is known to have gone offline, so that no operation needs to wait for it.
     #[must_use]
     pub fn is_gone(self) -> bool {
         matches!(self, Self::Down | Self::Left | Self::Sleeping)

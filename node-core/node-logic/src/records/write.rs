@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::records::{SharedKey, SharedValue};
 
-/// Write of a shared value by the node in its stamp.
+/// Write of a shared value. The `stamp` says which node wrote it, and when.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SharedWrite {
     pub key: SharedKey,
@@ -46,7 +46,8 @@ impl SharedWrite {
 pub(crate) fn write_hash(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> [u8; 32] {
     let mut bytes = wire::encode(&(key, stamp, value));
 
-    // The 0 replaces the version of the wire format, which a signature has to outlive.
+    // The first byte is the version of the wire format. We overwrite it with the 0, so that
+    // signatures stay valid when that version changes.
     if let Some(version) = bytes.first_mut() {
         *version = 0;
     }
@@ -54,7 +55,8 @@ pub(crate) fn write_hash(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> 
     *blake3::hash(&bytes).as_bytes()
 }
 
-/// Returns the id by which a revocation or a departure names a write that stays valid.
+/// Returns a short id of a write. When a node is revoked or leaves, such ids list the writes of
+/// that node that remain valid.
 pub(crate) fn write_id(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> WriteId {
     let hash = write_hash(key, stamp, value);
 

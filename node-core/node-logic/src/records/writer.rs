@@ -1,4 +1,6 @@
-//! Identity of the writer of an entry.
+//! Identity of a node as a writer of replicated counters and variables.
+//!
+//! Each writer keeps its own entry in a counter or variable, under this identity.
 
 use covey_types::{hlc::Stamp, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};

@@ -22,6 +22,7 @@ impl Route {
     /// Returns `true` if the route leads to an agent; a name may also belong to a node.
     #[must_use]
     pub fn is_agent(&self) -> bool {
+        // The epoch numbers an agent's instances, and is zero if there is no agent.
         self.epoch != Epoch(0)
     }
 }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::cipher;
 use crate::records::SealedKey;
 
-/// Bytes that only one node can decrypt, with the ciphers of a secret.
+/// Bytes that only one node can decrypt. They are encrypted in the same way as a secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     key: SealedKey,

@@ -84,7 +84,8 @@ impl Secrets {
             return;
         }
 
-        // The entry of a former reader remains, as the mark that it could read this value.
+        // Withdraw the keys of former readers. We empty their entries instead of deleting them, so
+        // that users can still be warned that these nodes may know the value.
         for node in keys.keys().filter(|node| has_key(node) && !is_reader(node)) {
             let key = SharedKey::WrappedKey(name.clone(), *node);
             let empty_key = SharedValue::WrappedKey(Arc::new(WrappedKey { version, sealed: None }));

@@ -5,11 +5,11 @@ use covey_types::secret::SecretValue;
 /// Separator of the two values; no value contains it.
 const SEPARATOR: u8 = 0;
 
-/// Value of a secret, and its predecessor. The predecessor allows undoing a change, for example if
-/// a database still expects the previous password.
+/// Current and previous value of a secret. Keeping the previous value allows undoing a change, for
+/// example if a database still expects the old password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SecretValues {
-    /// Value that programs get.
+    /// Current value, which programs get.
     pub present: SecretValue,
     /// Value before the last change, if it was kept.
     pub previous: Option<SecretValue>,
@@ -17,7 +17,8 @@ pub struct SecretValues {
 
 impl SecretValues {
     /// Returns the values after a change from `old` to `present`. The previous value is dropped if
-    /// both together exceed [`SecretValue::MAX_LEN`], because a secret must fit into one push.
+    /// both together exceed [`SecretValue::MAX_LEN`], because they must fit into one gossip
+    /// message.
     #[must_use]
     pub fn after(old: Option<Self>, present: SecretValue) -> Self {
         let previous = match old {

@@ -1,8 +1,9 @@
-//! Agents of a portable computer that is away from home (S11).
+//! Agents of a portable computer that is away from home (invariant S11 in `supervision`).
 //!
 //! A laptop in a foreign network loses contact with the members at home, although they still run.
-//! It must not take over their agents. Conversely, an agent with data that is pinned to the laptop
-//! travels with it, and the members at home wait for its return.
+//! It must not take over their agents. Conversely, if an agent has data and a user has pinned it to
+//! the laptop, the members at home leave it alone and wait for the laptop's return. We say that
+//! such an agent *travels* with the laptop.
 
 use covey_types::ids::NodeId;
 
@@ -16,8 +17,9 @@ use crate::{
 };
 
 impl DecisionInputs<'_> {
-    /// Returns the portable computer that an agent travels with, if that computer holds the agent's
-    /// data and is shutting down but stays in the cluster.
+    /// Returns the laptop that is about to take this agent with it, if any. That is the case if the
+    /// agent travels with a laptop that has its data, and that is shutting down or going to sleep
+    /// without leaving the cluster for good.
     pub(super) fn leaving_with(
         &self,
         desired: &DesiredState<'_>,
@@ -66,6 +68,7 @@ impl DecisionInputs<'_> {
             return false;
         }
 
+        // If we reach every member, no agent can be running out of our sight.
         let reaches_everyone = self.candidates.iter().all(|candidate| {
             matches!(
                 candidate.reachability,

@@ -4,6 +4,9 @@
 //! returns what this node should do. It changes nothing; the state machine in `machine` carries the
 //! decision out. A few decisions fall to the steward, the one member that assigns nodes to the
 //! agents of a namespace.
+//!
+//! The *intent* is the part of the desired state that says whether and where the agent should run.
+//! Its *generation* grows each time a restart is requested.
 
 use std::{ops::RangeInclusive, sync::Arc};
 
@@ -49,8 +52,8 @@ pub(super) enum Decision {
     /// Starts the agent on this node.
     Start {
         spec: Arc<AgentSpec>,
-        /// Generations of the intent. The new instance gets the last one, and exits in any of them
-        /// count toward the restart limit.
+        /// Generations since a user last restarted the agent; each move in between has added one.
+        /// The new instance gets the last, and exits in any of them count toward the restart limit.
         generations: RangeInclusive<u64>,
         reason: PlacementReason,
     },
@@ -100,7 +103,7 @@ impl DecisionInputs<'_> {
             return self.decide_hosted(hosted, &desired);
         }
 
-        // An agent stays on its node while that node is present (S1).
+        // An agent stays on its node for as long as that node is online.
         if self.holder(name).is_some() {
             return Decision::Nothing;
         }
@@ -108,7 +111,7 @@ impl DecisionInputs<'_> {
         self.decide_unhosted(&desired, settled)
     }
 
-    /// Decides about an agent that should run, but that no present node hosts.
+    /// Decides about an agent that should run, but that no online node hosts.
     fn decide_unhosted(&self, desired: &DesiredState<'_>, settled: bool) -> Decision {
         if let Some(verdict) = self.judge_unplaced(desired) {
             return verdict;
@@ -154,13 +157,15 @@ impl DecisionInputs<'_> {
             return Decision::Finish;
         }
 
-        // A parked instance is removed too, so that the agent tries the new files at once.
+        // A user is replacing the agent's files. We stop even an instance that has already failed,
+        // so that the agent starts afresh as soon as the new files are in place.
         if desired.spec.data.is_some() && Lineage::of(&desired.name, self.view).is_being_replaced()
         {
             return Decision::Stop;
         }
 
-        // A restart after an exit would give the program the newest value of the secret.
+        // The agent's owner has lost the right to a secret. If we kept the agent, its next restart
+        // would hand it the secret's newest value.
         if !self.may_use_secrets(&hosted.spec, desired.intent.owner) {
             return Decision::Stop;
         }
@@ -208,9 +213,8 @@ impl DecisionInputs<'_> {
             || self.is_barred_away(desired)
     }
 
-    /// Returns `true` if the role and the owner of this node allow the program of an agent, and the
-    /// owner of the agent may use its secrets. No pin, assignment, freeze or data folder overrides
-    /// that.
+    /// Checks the permissions that nothing can override, not even a pin: this node is no observer,
+    /// its user accepts the agent's program, and the agent's owner may use the agent's secrets.
     fn may_run(&self, desired: &DesiredState<'_>) -> bool {
         if self.view.roster.role(self.me) == Some(Role::Observer) {
             return false;
@@ -225,16 +229,17 @@ impl DecisionInputs<'_> {
         !spec.secrets.iter().any(|name| self.view.secret_rights().denies_use(name, owner))
     }
 
-    /// Returns `false` if a remote instance takes precedence: a parked instance yields to a running
-    /// one. Conflicts between running instances are resolved by their claims.
+    /// Returns `false` if the local instance has ended and another node now hosts the agent. If
+    /// both instances are running, `name_registry` decides which one stays.
     fn has_precedence(&self, hosted: &HostedAgent) -> bool {
         hosted.status.phase.is_active()
             || hosted.migration == MigrationStage::Arriving
             || self.holder(&hosted.spec.name).is_none_or(|(node, _)| node == self.me)
     }
 
-    /// Returns the reason for starting an agent without a present host. The loss of its node counts
-    /// as an exit of the previous instance, unless the intent changed since.
+    /// Returns the reason for starting an agent that no online node hosts. If an offline node last
+    /// reported it as alive, and no restart was requested since, the agent went down with that
+    /// node.
     fn start_reason(&self, desired: &DesiredState<'_>) -> PlacementReason {
         let was_lost = self.holders.all(&desired.name, self.view.gossip).any(|(_, status)| {
             status.generation == desired.intent.generation

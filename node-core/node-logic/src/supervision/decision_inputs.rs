@@ -46,7 +46,7 @@ impl<'a> DecisionInputs<'a> {
         desired_state(self.view.gossip, name)
     }
 
-    /// Returns the present host of `name`, with the status.
+    /// Returns the online node that hosts `name`, and the status that it reports.
     #[must_use]
     pub fn holder(&self, name: &Name) -> Option<(NodeId, &'a AgentStatus)> {
         self.holders.holder(name, self.view)
@@ -54,8 +54,9 @@ impl<'a> DecisionInputs<'a> {
 
     /// Returns `true` if an agent may run on a node that has not reported it yet.
     ///
-    /// Either the agent was moved to a node that has not reported since, or its node left
-    /// gracefully and the final records, which name the new host, may still be in transit.
+    /// This happens right after a move, until the new host's records arrive. It also happens while
+    /// the old host shuts down, because its last records, which name the new host, may still be on
+    /// their way.
     #[must_use]
     pub fn is_elsewhere(&self, name: &Name) -> bool {
         if self.holders.is_moving(name, self.view) {

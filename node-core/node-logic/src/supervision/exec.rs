@@ -26,6 +26,7 @@ pub(crate) fn check_exec(
         return Err("the agent was removed".to_owned());
     };
 
+    // Ask whether the host would accept this agent if `member` had started it.
     let intent = Intent { owner: member, ..desired.intent };
     let summary = summary_of(view.gossip, host);
     if !summary.is_some_and(|summary| is_permitted(spec, &intent, host, summary)) {

@@ -1,8 +1,8 @@
 //! Freeze of placement by a user: running agents stay on their nodes.
 //!
-//! A frozen agent restarts only on the node that held the agent when placement was frozen, also
-//! after a restart of that node, and waits while the node is away. Agents that a user started,
-//! restarted or moved since are placed as usual, and so are agents that ran on no node.
+//! The freeze records which node hosts each agent. From then on, the agent may only start on that
+//! node, and waits for it if it goes offline. Agents that a user has started, restarted or moved
+//! since the freeze are placed as usual, and so are agents that had no node at the time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +27,7 @@ pub(crate) fn freeze_of(gossip: &GossipState) -> Option<(Stamp, &Freeze)> {
 }
 
 impl Supervision {
-    /// Returns a freeze of all agents on present nodes.
+    /// Records which agents each online node hosts right now.
     pub(crate) fn freeze(&self, view: LocalView<'_>) -> Freeze {
         let mut agents = BTreeMap::new();
         for (node, _) in view.roster.iter() {

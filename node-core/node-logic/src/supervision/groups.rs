@@ -1,10 +1,12 @@
 //! Supervision groups: restarts after the exit of a sibling, across nodes.
 //!
-//! A supervision group has no coordinator. Every status carries the time of the agent's latest
-//! unexpected exit (`AgentStatus::crash_epoch`) as an epoch, which lies between the epochs of the
-//! instances before and after the exit. A member whose instance is older than a relevant exit of a
-//! sibling is restarted, and its new instance is then younger than that exit. The rule therefore
-//! converges, regardless of the node and the order in which it is applied.
+//! Agents in a supervision group (*siblings*) restart when one of them crashes, as in Erlang. There
+//! is no coordinator. Instead, each start and each crash gets an *epoch*, a number that grows
+//! across the cluster, and agents publish their latest crash in `AgentStatus::crash_epoch`.
+//!
+//! An agent restarts if it was started before a relevant sibling's crash; the group's strategy says
+//! which siblings are relevant. The new instance has a later epoch than the crash, so it is not
+//! restarted again, no matter in which order the nodes learn of all this.
 
 use covey_types::{
     agent::{AgentPhase, AgentStatus, GroupStrategy, SupervisionGroup},
@@ -18,7 +20,7 @@ struct Sibling<'a> {
     name: Name,
     /// Position in the start order of the group; lower numbers start first.
     order: u32,
-    /// `None` if no present node hosts the sibling.
+    /// `None` if no online node hosts the sibling.
     status: Option<&'a AgentStatus>,
 }
 

@@ -1,7 +1,7 @@
 //! Index from each agent to the nodes that report it.
 //!
 //! Several nodes may report one agent: during a move, after a partition, or because the record of
-//! an absent node remains. The holder is the one present node whose report counts. The index also
+//! an offline node remains. The holder is the one online node whose report counts. The index also
 //! remembers agents whose new records are still in transit, so that they are not started twice.
 
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ use crate::{
     supervision::{LocalView, desired_state},
 };
 
-/// Nodes that report agents, present or not.
+/// Nodes that report agents, online or not.
 #[derive(Debug, Default)]
 pub struct ReportingNodes {
     /// Hosting nodes, rarely more than one per agent.
@@ -28,7 +28,8 @@ pub struct ReportingNodes {
     /// Forwarding records of moved agents. They are copied here because the source node loses its
     /// records when it restarts.
     moved: BTreeMap<Name, Forwarding>,
-    /// Restarted hosts whose new records have not arrived, by the name of their stack.
+    /// Stacks of containers whose node has just restarted, and has not yet reported whether they
+    /// still run.
     returning: BTreeMap<Name, ReturningHost>,
 }
 
@@ -86,8 +87,10 @@ impl ReportingNodes {
             .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
     }
 
-    /// Handles the withdrawn status of an agent. A restart of `node` withdraws all its records,
-    /// even for the stacks whose containers still run there.
+    /// Handles the disappearance of an agent from the records of `node`.
+    ///
+    /// A node that restarts begins with empty records, although the containers of its stacks may
+    /// still be running. We remember such stacks, so that they are not started a second time.
     pub(super) fn record_withdrawal(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
         let is_member = view.roster.role(node).is_some();
         let has_restarted =
@@ -108,12 +111,12 @@ impl ReportingNodes {
         self.returning.retain(|_, host| host.node != node);
     }
 
-    /// Returns the restarted node that may have attached to the stack `name`.
+    /// Returns the restarted node on which the stack `name` may still be running.
     pub(super) fn returning_host(&self, name: &Name) -> Option<NodeId> {
         self.returning.get(name).map(|host| host.node)
     }
 
-    /// Returns `true` if `name` was moved to a present node that has not reported since.
+    /// Returns `true` if `name` was moved to an online node that has not reported since.
     #[must_use]
     pub fn is_moving(&self, name: &Name, view: LocalView<'_>) -> bool {
         self.moved.get(name).is_some_and(|forwarding| forwarding.is_under_way(view))
@@ -135,7 +138,7 @@ impl ReportingNodes {
         nodes.iter().filter_map(|node| Some((*node, status_of(gossip, *node, name)?)))
     }
 
-    /// Returns the present host of `name`, with the status. If several nodes report the agent, an
+    /// Returns the online host of `name`, with the status. If several nodes report the agent, an
     /// active instance ranks first, then the higher epoch.
     #[must_use]
     pub fn holder<'a>(
@@ -148,7 +151,7 @@ impl ReportingNodes {
             .max_by_key(|(node, status)| (rank(status.phase), status.epoch, *node))
     }
 
-    /// Returns the present node that prepares to receive the state of `name`.
+    /// Returns the online node that prepares to receive the state of `name`.
     #[must_use]
     pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
         self.all(name, view.gossip)
@@ -159,8 +162,8 @@ impl ReportingNodes {
 }
 
 impl Forwarding {
-    /// Whether the record has not expired, and its target is present but has not yet published the
-    /// records that contain the agent.
+    /// Whether we are still waiting for the target to report the agent. The wait also ends if the
+    /// target goes offline or takes too long.
     fn is_under_way(&self, view: LocalView<'_>) -> bool {
         let ForwardingRecord { to, version: awaited_version } = self.record;
         view.now.at.since(self.received_at) < ForwardingRecord::LIFETIME

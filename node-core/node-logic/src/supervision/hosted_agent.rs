@@ -17,11 +17,11 @@ use covey_types::{
 pub struct HostedAgent {
     pub spec: Arc<AgentSpec>,
     pub status: AgentStatus,
-    /// Reason for a new instance on this node after the current instance has stopped.
+    /// Set while the current instance is being stopped in order to restart it on this node.
     pub restart_reason: Option<PlacementReason>,
     pub migration: MigrationStage,
-    /// Time since which the latest instance runs with all its services; `None` before its first
-    /// run.
+    /// Time since which the latest instance has been fully up (for a stack, with all its
+    /// containers); `None` before the first run.
     pub running_since: Option<Instant>,
     pub successor: Option<Successor>,
     /// Number of crashes on this node since the agent last recovered.
@@ -85,7 +85,7 @@ pub enum MigrationStage {
     None,
     /// The instance has not run here yet; the agent runs on a remote node.
     Arriving,
-    /// The hand-off was sent, so the target may already run the agent. This node does not restart
-    /// it.
+    /// The agent's state was sent to the target, which may already be running it. This node must
+    /// not restart the agent.
     Sent,
 }

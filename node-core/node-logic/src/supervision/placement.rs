@@ -32,14 +32,14 @@ pub struct PlacementCandidate<'a> {
     pub cordoned: bool,
     /// Number of agents on the node.
     pub agents: u32,
-    /// Published summary, once received.
+    /// The node's description of its system, load and policies; `None` until it has arrived.
     pub summary: Option<&'a NodeSummary>,
     /// Last known name, also of a node that is offline.
     pub name: Option<&'a str>,
     pub secrets: SecretRights<'a>,
     /// Requirements of agents that the node reports as unmet; `None` if there are none.
     pub unmet: Option<&'a UnmetRequirements>,
-    /// `true` if a failed start does not exclude the node.
+    /// `true` to give the node another chance, although the agent has failed to start there.
     pub is_retried: bool,
 }
 
@@ -50,7 +50,7 @@ pub enum MemberReachability {
     Present,
     /// Reachable, and synchronizing after a resume from sleep.
     Resuming,
-    /// Expected at any moment: a member that has not had the time to connect.
+    /// Expected at any moment, because the member has not had time to connect yet.
     Awaited,
     /// Unreachable.
     Away,
@@ -78,7 +78,7 @@ impl PlacementCandidate<'_> {
         intent.owner != self.node && self.summary.is_some_and(|summary| summary.portable)
     }
 
-    /// Returns the cause of the first requirement of an agent that the node does not meet.
+    /// Describes the first program, folder or image that the agent needs and the node lacks.
     #[must_use]
     pub fn lacks(&self, spec: &AgentSpec) -> Option<&str> {
         let unmet = self.unmet?;
@@ -107,7 +107,8 @@ impl PlacementCandidate<'_> {
     }
 }
 
-/// Returns the permitted node with the highest score for `name`; last choices come last.
+/// Returns the permitted node with the highest score for `name`. Other users' laptops are chosen
+/// only if no other node is permitted.
 #[must_use]
 pub fn best_node<'a>(
     name: &Name,

@@ -1,4 +1,4 @@
-//! Return of a crashing agent to the node on which it last ran well (S16).
+//! Return of a crashing agent to where it last ran well (invariant S16 in `supervision`).
 //!
 //! A program may work on one computer and crash on another. A node that has run an agent for a
 //! while therefore records itself, in a shared value, as the agent's *proven host*. A node on which
@@ -24,12 +24,12 @@ use crate::{
 /// Running time after which the first host of an agent counts as proven. Any later host has to
 /// run it for [`HostedAgent::RECOVERY_TIME`], since a program may crash late in its start.
 const FIRST_PROOF_TIME: Duration = Duration::from_secs(3);
-/// Number of crashes after which an agent returns.
+/// Number of crashes after which a node gives the agent back.
 const MAX_CRASHES: u32 = 3;
 
 /// Records `me` as the proven host of an agent that runs well there.
 pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out: &mut Outbox) {
-    // A built-in agent needs nothing of its computer.
+    // A built-in agent runs equally well on every computer.
     if hosted.spec.runtime.kind() == RuntimeKind::Builtin {
         return;
     }
@@ -48,7 +48,8 @@ pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out:
     }
 }
 
-/// Returns the node to which an agent returns after failures: the preferred or the proven one.
+/// Returns the node to which an agent returns after failures: the node that a user has pinned it
+/// to, or else its proven host.
 pub(super) fn fallback_host(gossip: &GossipState, desired: &DesiredState<'_>) -> Option<NodeId> {
     if desired.intent.pin.is_some() || desired.spec.is_pinned() {
         return desired.intent.pin;
@@ -110,8 +111,8 @@ impl DecisionInputs<'_> {
 fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
     let status = &hosted.status;
 
-    // Recent exits on other nodes count too, because this node may have taken an agent that was
-    // on its way back.
+    // Recent exits on other nodes count too. The agent may have been on its way back to its proven
+    // host when this node picked it up, and should not have to start counting again.
     let recent_exits = u32::try_from(status.exit_times.len()).unwrap_or(u32::MAX);
     let crashes = hosted.crashes.max(recent_exits);
     let keeps_crashing = status.phase == AgentPhase::BackingOff && crashes >= MAX_CRASHES;

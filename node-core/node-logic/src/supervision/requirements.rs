@@ -1,4 +1,4 @@
-//! Placement by the requirements that the nodes have checked beforehand (S13).
+//! Placement by requirements that nodes check in advance (invariant S13 in `supervision`).
 //!
 //! A *requirement* is a program, folder or image that an agent needs on its computer. Each node
 //! publishes the requirements that it does not meet, so that placement can avoid it without trying
@@ -57,8 +57,10 @@ impl DecisionInputs<'_> {
         DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, as_steward)
     }
 
-    /// Returns [`HoldReason::OnlyOn`] if other nodes than `host` are permitted to run an agent, and
-    /// each of them lacks a requirement or has the wrong system.
+    /// Explains why only `host` can run an agent whose placement rules would allow other nodes.
+    ///
+    /// Returns [`HoldReason::OnlyOn`] if each of those nodes lacks a requirement or has the wrong
+    /// system, and `None` otherwise.
     #[must_use]
     pub fn only_host(&self, desired: &DesiredState<'_>, host: NodeId) -> Option<HoldReason> {
         if desired.spec.is_pinned() {

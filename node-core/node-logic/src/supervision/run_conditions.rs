@@ -28,21 +28,21 @@ pub enum HoldReason {
     Unknown(Name),
     /// An agent that must run on the same node does not run.
     Affinity(Name),
-    /// A sibling with a lower start order starts first.
+    /// Another agent in the same supervision group has to start first.
     Earlier(Name),
-    /// A sibling exceeded its restart limit.
+    /// Another agent in the same supervision group has exceeded its restart limit.
     FailedSibling(Name),
     /// This partition has no majority.
     Minority(PartitionSide),
     /// The partition without a majority may still run the agent for this long.
     Margin(Duration),
-    /// An absent member may still run the agent, and has this long to return.
+    /// An offline member may still run the agent, and has this long to return.
     MayReturn { node: NodeId, left: Duration },
-    /// The containers of a stack may run on an absent member for this long.
+    /// The containers of a stack may run on an offline member for this long.
     StackLease { node: NodeId, left: Duration },
-    /// The computer of an absent member is on, and nothing stops the containers of the stack there.
+    /// Covey is not running on this member, but its computer is on and still runs the containers.
     RunsWithoutNode(NodeId),
-    /// An absent member may still run the agent, and this node does not reach its router either.
+    /// We reach neither this member nor our own router, so we may be the ones who are cut off.
     NoRouter(NodeId),
     /// Too few voters are reachable to rule out a second instance.
     NoQuorum(Voters),
@@ -51,11 +51,11 @@ pub enum HoldReason {
     Lease(Option<NodeId>),
     /// The agent runs only on a chosen node, and no node was chosen.
     NoPin,
-    /// The agent runs only on the chosen node, which may not run it.
+    /// The agent runs only on the chosen node, which cannot run it now.
     PinAway(NodeId),
     /// The chosen node is about to connect.
     Awaited(NodeId),
-    /// The steward of the namespace has not placed the agent yet.
+    /// The steward, the member that places the agents of this namespace, has not decided yet.
     Steward(NodeId),
     /// Placement is frozen, and the agent's node cannot run the agent now.
     Frozen(NodeId),
@@ -63,7 +63,7 @@ pub enum HoldReason {
     Away,
     /// Constraints exclude every node.
     Nowhere,
-    /// The nodes that the constraints permit, except `node`, lack a requirement of the agent.
+    /// Every permitted node except `node` lacks something that the agent needs.
     OnlyOn {
         node: NodeId,
         /// Unmet requirements, each with the names of its nodes.
@@ -79,7 +79,7 @@ pub enum HoldReason {
     Failed,
     /// The agent exceeded its restart limit, and starts again at a long interval.
     Retrying,
-    /// The given node is absent, and may have later data of the agent than any present node.
+    /// The given node is offline, and may have newer data than any online node.
     DataAway(NodeId),
     /// The given node has not reported the last snapshot of the agent's data yet.
     LastSnapshot(NodeId),
@@ -149,8 +149,8 @@ impl DecisionInputs<'_> {
         desired.spec.class == PartitionClass::Exclusive && !is_granted
     }
 
-    /// Returns the reason why an agent has to wait for its data, if any. After this node has
-    /// started, the agent also waits until the members had time to report a later holder.
+    /// Returns the reason why an agent has to wait for its data, if any. A node that has just
+    /// started also waits for the other members, which may have run the agent while it was off.
     fn missing_data(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         match Lineage::of(&desired.name, self.view).gate() {
             DataGate::Awaits(node) => Some(HoldReason::DataAway(node)),
@@ -175,7 +175,8 @@ impl DecisionInputs<'_> {
         Some(if exists { hold(name.clone()) } else { HoldReason::Unknown(name.clone()) })
     }
 
-    /// Decides about a hosted instance whose agent should run; a parked instance stays parked.
+    /// Checks whether a local instance may keep running. An instance that has already failed,
+    /// finished or begun to stop or move is left alone.
     pub(super) fn check_running_conditions(
         &self,
         hosted: &HostedAgent,
@@ -224,6 +225,7 @@ impl DecisionInputs<'_> {
             return true;
         }
 
+        // Another node may have taken over the agent's data while we were cut off.
         let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
         if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
             return true;

@@ -1,7 +1,8 @@
 //! Stacks that stay on their computer because another stack there uses their network.
 //!
-//! A stack that joins an external network is pinned by its own compose file. The file of the stack
-//! that creates the network does not show this tie, so the two specifications have to be compared.
+//! Suppose that stack A creates a container network and stack B joins it. Neither can move to
+//! another computer alone. B's compose file names the external network, so B is pinned anyway. But
+//! nothing in A's file shows the tie, so we have to compare the two specifications.
 
 use covey_types::{agent::AgentSpec, ids::NodeId};
 
@@ -10,7 +11,7 @@ use crate::{
     supervision::{agent_specs, desired_state, placement::Exclusion},
 };
 
-/// Returns the reason why a stack must not leave its home computer for `node`.
+/// Returns why a stack must not move to `node` from its home, the computer where it was set up.
 pub(super) fn exclusion(gossip: &GossipState, spec: &AgentSpec, node: NodeId) -> Option<Exclusion> {
     let project = spec.compose_project()?;
     let home = project.home?;

@@ -1,4 +1,4 @@
-//! Takeover of stacks, whose containers may run although their node does not (S17).
+//! Takeover of stacks, whose containers may outlive their node (invariant S17 in `supervision`).
 //!
 //! Containers belong to the container engine, and so survive a crash of the node. The status of a
 //! stack therefore carries a *lease*, which says how long they may outlive their node. The other
@@ -29,7 +29,7 @@ impl DecisionInputs<'_> {
     }
 }
 
-/// Returns the reason to wait for the containers of a stack on the absent member `node`.
+/// Returns the reason to wait for the containers of a stack on the offline member `node`.
 pub(crate) fn lease_hold(
     view: LocalView<'_>,
     desired: &DesiredState<'_>,
@@ -37,6 +37,8 @@ pub(crate) fn lease_hold(
 ) -> Option<HoldReason> {
     let status = stack_status(view, desired, node)?;
     let silence = view.membership.absent_for(view.now, node)?;
+
+    // Containers don't run while their computer sleeps.
     if view.membership.state(node) == PeerState::Sleeping {
         return None;
     }
@@ -72,7 +74,7 @@ pub(crate) fn holder_loss(
     Some(Loss::Seen { silent_for: silence.saturating_sub(StackLease::Extended.extension()) })
 }
 
-/// Returns the last status that `node` has published of a stack with containers.
+/// Returns the last status that `node` published for a stack, if its containers were active then.
 fn stack_status<'a>(
     view: LocalView<'a>,
     desired: &DesiredState<'_>,

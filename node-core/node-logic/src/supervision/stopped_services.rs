@@ -1,8 +1,9 @@
 //! Services that a person has stopped, for the next start of their stack on any node.
 //!
-//! The stack's host publishes the set as a shared value, so that the services stay stopped after a
-//! move or a takeover. A restart of the whole stack discards the set. The host writes what it
-//! observes, so a service that is started directly through the container engine leaves the set too.
+//! A stack is an agent that consists of containers, its services. Its host publishes the stopped
+//! ones as a shared value, so that they stay stopped when the stack moves to another node. A
+//! restart of the whole stack discards the set. The host writes what it observes, so a service that
+//! someone starts directly through the container engine is removed from the set too.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -54,7 +55,8 @@ pub(super) fn record(
     }
 }
 
-/// Returns the generation of the latest restart, not counting moves.
+/// Identifies the latest restart by a user. The generation grows with both restarts and moves, so
+/// we subtract the moves since that restart.
 fn last_restart(intent: Intent) -> u64 {
     intent.generation.saturating_sub(intent.moves)
 }

@@ -1,8 +1,11 @@
-//! Takeover of agents from absent members, by evidence (S10).
+//! Takeover of agents from members that are offline (invariant S10 in `supervision`).
 //!
 //! A member that this node cannot reach may still run its agents: perhaps this node has lost its
 //! own network, or has just started. Unless this node saw the member fail, it gives the member time
 //! to return before it starts those agents a second time.
+//!
+//! `Loss::Unseen` means that we did not see a member fail. `PeerState::Unseen` means that we have
+//! not heard from it at all since our own start.
 
 use std::time::Duration;
 
@@ -14,18 +17,19 @@ use crate::{
     supervision::{DecisionInputs, DesiredState, HoldReason, desired::intent_stamp, summary_of},
 };
 
-/// Time that a fixed computer gives a portable one to connect after its own start. A laptop does
-/// not boot after a power cut: it answers one of the first dial attempts, or it sleeps or is away.
+/// Time that a stationary computer waits for a laptop after its own start. After a power cut, other
+/// stationary computers need time to boot, but a laptop has kept running on its battery. If it does
+/// not answer promptly, it is asleep or away.
 const PORTABLE_RETURN_TIME: Duration = Duration::from_secs(10);
 
 impl DecisionInputs<'_> {
-    /// Returns the evidence about an absent member; `None` while the member is present.
+    /// Returns what we know about how a member went offline; `None` while it is online.
     #[must_use]
     pub fn loss(&self, node: NodeId) -> Option<Loss> {
         self.view.membership.loss(self.view.now, node)
     }
 
-    /// Returns the absent member with the latest known instance of an agent; `None` if a user has
+    /// Returns the offline member with the latest known instance of an agent; `None` if a user has
     /// restarted or moved the agent since.
     #[must_use]
     pub fn absent_holder(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
@@ -39,8 +43,8 @@ impl DecisionInputs<'_> {
         if is_current && !self.view.membership.is_present(node) { Some(node) } else { None }
     }
 
-    /// Returns the reason to wait for an absent member that may still run an agent. The agent has
-    /// no data and no present host.
+    /// Returns the reason to wait for an offline member that may still run an agent. This is called
+    /// for agents that have no data and no online host.
     pub(super) fn wait_after_unseen_loss(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         match self.absent_holder(desired) {
             Some(node) if self.loss(node) == Some(Loss::Unseen) => self.return_wait(node),
@@ -61,6 +65,8 @@ impl DecisionInputs<'_> {
             .filter(|node| membership.state(*node) == PeerState::Unseen && !self.has_left(*node))
             .find_map(|node| self.return_wait(node))?;
 
+        // There is no need to wait if the agent can only run on one node, if a user has just asked
+        // for it, or if another member can tell us where it ran.
         if desired.spec.is_pinned() || self.is_recent_request(desired) || self.has_older_member() {
             return None;
         }
@@ -68,7 +74,7 @@ impl DecisionInputs<'_> {
         Some(wait)
     }
 
-    /// Returns the reason to wait for the return of an absent member; `None` once its time has
+    /// Returns the reason to wait for the return of an offline member; `None` once its time has
     /// passed.
     fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
         let now = self.view.now;
@@ -78,6 +84,8 @@ impl DecisionInputs<'_> {
         if membership.is_refusing(now, node) {
             return None;
         }
+
+        // The wait only counts time in which our own network works.
         let Some(since) = membership.reachable_since(now, node) else {
             return Some(HoldReason::NoRouter(node));
         };
@@ -102,8 +110,8 @@ impl DecisionInputs<'_> {
         requested_at >= self.start_time_of(self.me)
     }
 
-    /// Returns `true` if a present member has run for longer than `Membership::RETURN_TIME`. Such a
-    /// member knows the agents of the absent members.
+    /// Returns `true` if an online member has run for longer than `Membership::RETURN_TIME`. Such a
+    /// member knows the agents of the offline members.
     fn has_older_member(&self) -> bool {
         let now = self.view.now.wall;
         self.present_peers()
@@ -111,7 +119,7 @@ impl DecisionInputs<'_> {
             .any(|started| now.since(started) >= Membership::RETURN_TIME)
     }
 
-    /// Returns `true` if a present member reports that `node` has left or sleeps.
+    /// Returns `true` if an online member reports that `node` has left or sleeps.
     fn has_left(&self, node: NodeId) -> bool {
         self.present_peers().any(|peer| {
             let record = self.view.gossip.record_of(peer, &NodeRecordKey::Views);

@@ -1,4 +1,4 @@
-//! Desktop of the user: display and browser.
+//! Detects whether the user has a graphical desktop, and opens their browser.
 
 use std::{
     env, io,
@@ -6,7 +6,7 @@ use std::{
     thread,
 };
 
-/// Flag of a new process that gets no console window.
+/// Windows flag that starts a process without a console window.
 #[cfg(windows)]
 pub const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
@@ -43,7 +43,7 @@ pub fn open(url: &str) -> io::Result<()> {
     }
     let Some((program, arguments)) = OPENER.split_first() else { return Ok(()) };
 
-    // Messages of the browser must not end up in the terminal of the caller.
+    // Keep the browser's output out of our terminal.
     let mut child = Command::new(program)
         .args(arguments)
         .arg(url)

@@ -1,4 +1,4 @@
-//! Handlers of the requests of other members, by the name of the request.
+//! A table that routes requests from other members to their handlers, by name.
 //!
 //! Features register their own handlers, so the layer that carries a request need not know them. A
 //! request is its name, followed by its fields, both in the wire format. Each handler has a
@@ -32,8 +32,10 @@ impl<H: ?Sized> Handlers<H> {
         assert!(previous.is_none(), "two requests have the name {name}");
     }
 
-    /// Returns the handler of a request and the encoded fields; `None` if `sender_role` does not
-    /// permit the request, and for an unknown request, such as one of a later version.
+    /// Returns the request's handler, and the request's fields, which are still encoded.
+    ///
+    /// Returns `None` if `sender_role` is too low, or if the request is unknown, for example
+    /// because the sender runs a newer version.
     pub(crate) fn find<'a>(
         &self,
         request: &'a [u8],

@@ -13,7 +13,7 @@ use covey_types::ClusterId;
 ///
 /// The link is short, since people copy and scan it. Its form is
 /// `covey://join/KEY?at=192.168.1.7:4700`, where `KEY` is the cluster id and the secret in
-/// Base64. A join key has the same form.
+/// Base64. The `join_key` in `covey.toml` is such a link too.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InviteLink {
     pub key: InviteKey,
@@ -42,7 +42,7 @@ pub enum LinkError {
 }
 
 impl InviteLink {
-    /// Maximum number of addresses, which exceeds the number of networks of a machine.
+    /// Maximum number of addresses in a link. A computer is rarely in that many networks.
     pub const MAX_ADDRESSES: usize = 16;
     const PREFIX: &str = "covey://join/";
 }
@@ -90,7 +90,7 @@ impl FromStr for InviteLink {
     }
 }
 
-/// Shortens the multiaddress of a TCP port to `ip:port`.
+/// Shortens a libp2p address such as `/ip4/10.0.0.7/tcp/4700` to `10.0.0.7:4700`.
 pub(crate) fn to_short_address(address: &str) -> String {
     match address.split('/').collect::<Vec<_>>().as_slice() {
         ["", "ip4", ip, "tcp", port] => format!("{ip}:{port}"),

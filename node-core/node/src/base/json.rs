@@ -1,4 +1,4 @@
-//! JSON of the node's own types.
+//! Converts the node's own types to JSON.
 
 use serde::Serialize;
 use serde_json::Value;

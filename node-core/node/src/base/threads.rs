@@ -10,9 +10,9 @@ use tokio::{
 
 /// Creates a runtime with one thread per two CPUs, at least one, and with coalesced timers.
 ///
-/// Few worker threads suffice, because waking another thread delays a task more than waiting in the
-/// queue of a running one. Agent processes, the database and disk I/O have separate threads, which
-/// use the remaining CPUs.
+/// We use few worker threads, because waking a sleeping thread takes longer than waiting for a
+/// running one. The remaining CPUs are left to agent processes, the database and disk I/O.
+/// Coalescing lets the operating system fire several timers in one wake-up.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! Timer of the work that a node repeats until it stops.
+//! Timers for periodic background work.
 
 use std::time::Duration;
 
@@ -30,12 +30,14 @@ impl Ticks {
     }
 }
 
-/// Waits until the wall clock is next `offset_ms` past a full second, but at least 0.2 s: the
-/// shortest span over which CPU usage can be measured.
+/// Sleeps until the wall clock is `offset_ms` past a full second, such as 12:00:01.300 for 300.
+///
+/// If that is less than 0.2 s away, sleeps for a second longer, because CPU usage can't be measured
+/// over a shorter span.
 pub(crate) async fn next_second(offset_ms: u64) {
     const MIN_WAIT_MS: u64 = 200;
 
-    // Position within its second at which the minimum wait ends.
+    // Milliseconds past the full second at which the minimum wait would end.
     let earliest_ms = (clock::wall().0 + MIN_WAIT_MS) % 1_000;
     let extra_wait_ms = (offset_ms + 1_000 - earliest_ms) % 1_000;
 

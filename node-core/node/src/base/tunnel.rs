@@ -51,8 +51,8 @@ impl Tunnels {
         self.handlers.insert(R::NAME, R::ROLE, Arc::new(decode_and_handle));
     }
 
-    /// Serves a tunnel that the member `from` opened, until either side closes it. Closes the
-    /// tunnel as soon as the role of that member in `roles` does not permit its request.
+    /// Serves a tunnel that the member `from` opened, until either side closes it. If that member
+    /// is demoted meanwhile and may no longer make its request, the tunnel is closed early.
     pub(crate) async fn accept(
         self,
         from: NodeId,
@@ -63,14 +63,15 @@ impl Tunnels {
             return;
         };
 
-        // Returning drops the tunnel. That is the answer to a stranger, and to a request that is
-        // unknown, forbidden or malformed.
+        // If the peer is not a member, or its request is unknown, forbidden or malformed, we just
+        // return. That drops the tunnel, which is all the answer it gets.
         let Some(role) = roles.borrow().get(&from).copied() else { return };
         let Some((handler, fields)) = self.handlers.find(&request, role) else { return };
         let Some(service) = handler(from, fields, tunnel) else { return };
 
-        // A member that is removed altogether does not count as demoted, because a handler that
-        // ends a membership has to complete its work. The network closes that connection itself.
+        // Being removed from the cluster does not count as a demotion. This very handler may be the
+        // one that removes the member, and it must not be cancelled halfway. The network closes the
+        // connection to a removed member anyway.
         let is_demoted = |roles: &BTreeMap<NodeId, Role>| {
             roles.get(&from).is_some_and(|role| self.handlers.find(&request, *role).is_none())
         };
@@ -129,7 +130,7 @@ async fn read_bytes(reader: &mut (impl AsyncRead + Unpin)) -> io::Result<Vec<u8>
     Ok(bytes)
 }
 
-/// Checks a request against the corpus of encoded messages.
+/// Checks a request against the recorded sample encodings, to catch changes of the wire format.
 #[cfg(test)]
 pub(crate) fn check_corpus<R: TunnelRequest + std::fmt::Debug>() {
     let write = |request: &R| wire::to_bytes(request).unwrap();

@@ -10,7 +10,7 @@ use covey_node_logic::{
 };
 use covey_types::NodeId;
 
-/// All views of the node after one step; replaced as a whole.
+/// All views of the node, taken together after one step of the event loop.
 #[derive(Clone, Debug)]
 pub struct Views {
     /// This node and its cluster.

@@ -1,8 +1,8 @@
 //! Work on the store in the background: deletion of unused objects, verification, and repair.
 //!
-//! Each of the three is a supervised task. `verify` slowly reads all kept objects, so that the
-//! store notices corrupt ones before they are needed. `repair` then fetches the lost objects from
-//! other members.
+//! Each of the three is a supervised task. `verify` slowly reads all *kept* objects, those that are
+//! pinned rather than just cached, so that the store notices corrupt ones before they are needed.
+//! `repair` then fetches the lost objects from other members.
 
 use std::time::Duration;
 
@@ -17,8 +17,8 @@ use crate::base::{Base, ticks::Ticks};
 /// Interval between two scans of the in-memory index for unused and lost objects. It is half the
 /// interval between two snapshots.
 const INTERVAL: Duration = Duration::from_secs(5);
-/// Time for which unused files stay in the cache regardless of their size, unless their space is
-/// needed. A person may fetch the result of a job the next morning.
+/// Unused files stay cached at least this long, unless their space is needed. A person may well
+/// fetch the result of a job only the next morning.
 const CACHE_TIME: Duration = Duration::from_hours(24);
 /// Delay of the first verification after the node's start, so that the agents start first.
 const FIRST_VERIFICATION_DELAY: Duration = Duration::from_secs(15);
@@ -29,7 +29,7 @@ const VERIFICATION_STEP: usize = 64;
 /// Pause after each step. Verification thus reads 4 MiB per second on average, or a terabyte in
 /// three days.
 const VERIFICATION_PAUSE: Duration = Duration::from_secs(1);
-/// Interval between two repairs while the same members are up.
+/// Delay before a failed repair is retried, unless the set of live members changes.
 const REPAIR_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Deletes unused objects, until the node stops.
@@ -102,12 +102,14 @@ pub(super) async fn repair(base: Base, content: Content) {
         let holders = if is_due { Some(members.as_slice()) } else { None };
 
         match content.repair(holders).await {
-            // All trees are complete. New damage is repaired without delay.
+            // Nothing is damaged. Clear the retry delay, so that new damage is repaired at once.
             Ok(true) => next_repair = Instant::now(),
+            // We tried, but damage remains.
             Ok(false) if is_due => {
                 next_repair = Instant::now() + REPAIR_INTERVAL;
                 asked_members = members;
             }
+            // Damage remains, and the next attempt is not due yet.
             Ok(false) => {}
             Err(error) => tracing::warn!(%error, "the content store fails"),
         }
@@ -128,7 +130,7 @@ impl Content {
                 Ok(()) => {
                     tracing::info!(trees = damaged_trees.len(), "damaged content was repaired");
                 }
-                // This case is reported below, once for each change of the damage.
+                // Logged below, but only when the list of damaged trees changes.
                 Err(ContentFetchError::NoHolder(_)) => {}
                 Err(error) => tracing::warn!(%error, "damaged content is not repaired"),
             }

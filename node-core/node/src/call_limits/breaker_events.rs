@@ -5,7 +5,7 @@ use covey_node_logic::Command;
 use super::Guard;
 use crate::base::{Base, requests::DriverRequest};
 
-/// Starts the publication of the guard's events.
+/// Starts the task that writes circuit breaker changes to the event log.
 pub(crate) fn start(base: &Base, guard: Guard) {
     base.supervise_with("breaker events", guard, publish_changes);
 }

@@ -11,13 +11,13 @@ use covey_types::{Instant, Name, NodeId};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::oneshot;
 
-/// Guards of one agent.
+/// The circuit breaker and the bulkhead (concurrency limit) for calls to one agent.
 #[derive(Debug)]
 pub(super) struct Gate {
     pub(super) breaker: Breaker,
-    /// Each queued call waits for a message that tells it that it has a slot.
+    /// For each queued call, holds the sender that wakes the call when it gets a slot.
     pub(super) bulkhead: Bulkhead<oneshot::Sender<()>>,
-    /// Node of the agent before its route last changed.
+    /// The node on which the agent ran before its last routing change; used to detect a move.
     pub(super) node: Option<NodeId>,
     /// Calls rejected by the circuit breaker.
     pub(super) rejected_by_breaker: u64,
@@ -25,11 +25,11 @@ pub(super) struct Gate {
     pub(super) rejected_by_bulkhead: u64,
 }
 
-/// Guards of one agent, shared by its calls.
+/// An agent's gate, shared by all calls to that agent.
 #[derive(Clone, Debug)]
 pub(super) struct SharedGate(Arc<Mutex<Gate>>);
 
-/// Guards of all agents.
+/// The gates of all agents, by name.
 #[derive(Debug)]
 pub(super) struct Gates {
     pub(super) me: NodeId,
@@ -86,12 +86,12 @@ impl Gates {
         Self { me, shards: Sharded::default() }
     }
 
-    /// Returns the guards of `name`, if present.
+    /// Returns the gate of `name`, if it has one.
     pub(super) fn get(&self, name: &Name) -> Option<SharedGate> {
         self.shards.shard_for(name).read().get(name).cloned()
     }
 
-    /// Returns the guards of `name`; creates them if absent.
+    /// Returns the gate of `name`, and creates it if necessary. This does not "open" the breaker.
     pub(super) fn open(&self, name: &Name, now: Instant) -> SharedGate {
         if let Some(gate) = self.get(name) {
             return gate;
@@ -106,14 +106,16 @@ impl Gates {
         shard.entry(name.clone()).or_insert_with(|| SharedGate::new(self.me)).clone()
     }
 
-    /// Returns `true` if a report of another node may create an entry for `name`. The limit keeps
-    /// reports about agents that this node never calls from growing the table without bound.
+    /// Whether `name` has a gate, or its shard has room for one.
+    ///
+    /// Other nodes report their open breakers to us, even for agents that we never call. This check
+    /// keeps those reports from growing the table without bound.
     pub(super) fn has_room(&self, name: &Name) -> bool {
         let shard = self.shards.shard_for(name).read();
         shard.len() < SHARD_CAPACITY || shard.contains_key(name)
     }
 
-    /// Returns the guards of all agents, sorted by name.
+    /// Returns the gates of all agents, sorted by name.
     pub(super) fn all(&self) -> Vec<(Name, SharedGate)> {
         let mut gates: Vec<(Name, SharedGate)> = Vec::new();
         for shard in self.shards.iter() {

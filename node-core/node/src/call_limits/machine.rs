@@ -40,7 +40,7 @@ use super::{
     unpublished::UnpublishedChanges,
 };
 
-/// Guards of one node; cheap to clone.
+/// Enforces all of a node's limits on calls; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Guard {
     pub(super) inner: Arc<GuardInner>,
@@ -53,21 +53,21 @@ pub(super) struct GuardInner {
     pub(super) gates: Gates,
     /// Token buckets of the rate limits.
     limiter: Mutex<Limiter>,
-    /// Notified at the end of each quota request.
+    /// Notified whenever a request to the Raft group for tokens has ended.
     pub(super) quota_answered: Notify,
-    /// Number of the last rate limit reset that this node has applied.
+    /// Sequence number of the last rate limit reset that this node has applied.
     pub(super) resets: watch::Sender<u64>,
     /// State changes of circuit breakers that are not yet published as events.
     pub(super) unpublished: UnpublishedChanges,
     pub(super) tokens: Arc<dyn TokenSource>,
-    /// Number of nodes that divide a cluster-wide rate limit among themselves while there is no
-    /// majority.
+    /// Without a Raft majority, tokens can't be granted centrally. A cluster-wide rate limit is
+    /// then divided among this many nodes.
     parties: AtomicU32,
-    /// Quota requests in progress.
+    /// Requests for tokens that are in progress.
     pub(super) tasks: TaskSet,
 }
 
-/// Rules for all guards of a node.
+/// The configured limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rules {
     pub(crate) breaker: BreakerRule,
@@ -77,6 +77,7 @@ pub(crate) struct Rules {
 
 /// A call that has passed the circuit breaker, and that runs or is queued in the bulkhead.
 struct GateEntry {
+    /// The circuit breaker's receipt for the call, to be handed back with the result.
     pass: CallPass,
     /// New state of the circuit breaker, if the call changed it.
     breaker_change: Option<BreakerChange>,
@@ -121,7 +122,7 @@ impl From<&Values> for Rules {
 }
 
 impl Guard {
-    /// Maximum number of listed entries of each kind.
+    /// Maximum number of gates, and of rate limits, in a view.
     pub(super) const MAX_LISTED: usize = 1_000;
 
     pub(crate) fn new(me: NodeId, rules: Rules, tokens: Arc<dyn TokenSource>) -> Self {
@@ -165,7 +166,7 @@ impl Guard {
     ///
     /// # Errors
     ///
-    /// Names the guard that rejected the call, and the reason.
+    /// Names the limit that rejected the call, and the reason.
     pub(crate) async fn enter(
         &self,
         actor: Option<&Name>,
@@ -213,7 +214,8 @@ impl Guard {
         let GateEntry { pass, breaker_change, place, mut admission } =
             gate.lock().enter(name, now, &breaker_rule, &bulkhead_rule)?;
 
-        // The permit is created before the wait, so that a cancelled call leaves the queue.
+        // Create the permit before waiting. If the call is cancelled during the wait, dropping the
+        // permit removes it from the queue.
         let mut permit = Permit::new(self.clone(), gate, pass, place);
 
         if let Some(admission) = &mut admission {
@@ -285,8 +287,8 @@ impl Guard {
         }
     }
 
-    /// Closes the circuit breaker of `name`, or all of them. Returns the names whose breaker was
-    /// not closed.
+    /// Closes the circuit breaker of `name`, or all of them for `None`. Returns the agents whose
+    /// breakers had been open or half-open.
     pub(crate) fn reset(&self, name: Option<&Name>) -> Vec<Name> {
         let now = self.now();
         let gates = match name {
@@ -309,7 +311,7 @@ impl Guard {
         were_open
     }
 
-    /// Returns the current state of all guards.
+    /// Returns the current state of all limits, for display.
     pub(crate) fn view(&self) -> GuardView {
         let now = self.now();
         let rules = self.inner.rules.load_full();
@@ -378,8 +380,8 @@ impl Gate {
             Ok(BulkheadEntry::Waits(ticket)) => BulkheadPlace::Queued(ticket),
             Err(full) => {
                 self.rejected_by_bulkhead += 1;
-                // The call is not made, so its pass is returned without a result. If the call was a
-                // probe of the circuit breaker, a later call takes its place.
+                // The call won't be made, so hand its pass back without a verdict. A half-open
+                // breaker admits only a few probe calls, and this one must not use up a probe.
                 self.breaker.record_result(now, breaker_rule, pass, CallResult::Inconclusive);
                 return Err(bulkhead_error(name, full, bulkhead_rule, Duration::ZERO));
             }

@@ -1,8 +1,9 @@
 //! Permits for admitted calls.
 //!
-//! A permit owns what a call has taken: its place in the agent's bulkhead, its *pass* from the
-//! circuit breaker, against which the result is reported, and its tokens from the rate limits. The
-//! caller holds the permit for the duration of the call, and then calls `finish`.
+//! A permit owns what a call has taken: its slot or queue position in the agent's bulkhead, its
+//! tokens from the rate limits, and its *pass*. The pass is the circuit breaker's receipt for the
+//! call, and is handed back with the result. The caller holds the permit for the duration of the
+//! call, and then calls `finish`.
 
 use covey_cluster_logic::call_limits::{
     BreakerChange, BulkheadFull, CallPass, CallResult, OpenPeriod, QueueTicket,
@@ -103,7 +104,7 @@ impl Permit {
 
         let holds_slot = match std::mem::replace(&mut self.place, BulkheadPlace::None) {
             BulkheadPlace::Running => true,
-            // The call may have been admitted at the moment it gave up.
+            // If the ticket is no longer queued, the call got a slot just as it gave up.
             BulkheadPlace::Queued(ticket) => !gate.bulkhead.cancel(ticket),
             BulkheadPlace::None => false,
         };

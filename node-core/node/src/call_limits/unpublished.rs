@@ -57,7 +57,7 @@ impl Guard {
         self.inner.unpublished.push(name, BreakerTransition::Reset);
     }
 
-    /// Waits for pending changes and returns their events.
+    /// Waits until changes are queued, then drains the queue and returns them as events.
     pub(crate) async fn pending_events(&self) -> Vec<(Name, EventKind)> {
         let mut transitions = self.inner.unpublished.take();
         while transitions.is_empty() {

@@ -43,7 +43,7 @@ pub(crate) struct CurrentToken {
     token: watch::Sender<Token>,
     /// Address at which the endpoint listens.
     address: SocketAddr,
-    /// Data folder that stores the token. The lock also keeps two replacements apart.
+    /// Data folder that stores the token. The lock also serializes concurrent replacements.
     data_dir: Mutex<Option<PathBuf>>,
 }
 
@@ -52,7 +52,7 @@ impl CurrentToken {
         Self { token: watch::Sender::new(token), address, data_dir: Mutex::new(None) }
     }
 
-    /// Makes every replacement write the files of the endpoint in `data_dir`.
+    /// Sets the folder in which future tokens are saved. Until then, they exist only in memory.
     pub(crate) fn store_in(&self, data_dir: &Path) {
         *self.data_dir.lock() = Some(data_dir.to_owned());
     }
@@ -79,7 +79,8 @@ impl CurrentToken {
     fn replace(&self, token: Token) -> io::Result<()> {
         let data_dir = self.data_dir.lock();
         if let Some(data_dir) = data_dir.as_deref() {
-            // This file comes first, so that a restart never brings a replaced token back.
+            // First write the file that is read at startup. If we crash between the two writes, the
+            // node then restarts with the new token rather than the revoked one.
             PersistedEndpoint::new(self.address.port(), token).write(data_dir)?;
             Endpoint::new(self.address, token).write(data_dir)?;
         }

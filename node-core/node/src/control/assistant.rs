@@ -20,25 +20,25 @@ use crate::serve::{
 pub struct AddAssistantKey {
     /// Name of the assistant, unique on this node.
     pub name: Name,
-    /// Servers and tools that the key opens.
+    /// Servers and tools that the key gives access to.
     pub scope: McpScope,
 }
 
-/// Replaces a key by a new key with the same scope; the open calls of the old key end.
+/// Replaces a key with a new one of the same scope, and ends calls that use the old key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReplaceAssistantKey {
     pub name: Name,
 }
 
-/// Revokes a key; its open calls end.
+/// Revokes a key, and ends the calls that use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeAssistantKey {
     pub name: Name,
 }
 
-/// New key, which no later command returns.
+/// A new key. It is shown only this once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct NewAssistantKey {
     /// Bearer token of 64 hexadecimal digits.

@@ -24,8 +24,8 @@ use crate::observe::availability::{MAX_SPAN, ReportScope, ReportedAgent};
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct GetAvailability {
-    /// Agent to report in detail; a replica stands for its service. By default, all agents are
-    /// reported in brief.
+    /// Agent to report in detail. Naming a replica reports the whole replicated agent. By default,
+    /// all agents are reported in brief.
     pub name: Option<Name>,
     /// Time span that the report covers, in seconds before now; at most and by default 30 days.
     pub span_s: Option<u64>,
@@ -59,7 +59,8 @@ fn scope(node: &Node, name: Option<&Name>, span: Duration) -> ReportScope {
         None => agents.extend(node.specs().map(|spec| reported_agent(spec))),
     }
 
-    // An outage may involve a former member, whose name is known only from the shared values.
+    // An outage may involve a former member. `node.nodes()` no longer lists it, but its name is
+    // still in the gossiped state.
     let mut node_names = BTreeMap::new();
     for entry in node.shared().iter() {
         if let (SharedKey::NodeName(id), SharedValue::NodeName(node_name)) = entry {

@@ -39,8 +39,8 @@ pub struct ResetRate {
     pub actor: Option<Name>,
 }
 
-/// Prefixes of the commands that `admit` does not limit. An overly strict rule can thus always be
-/// read and reverted.
+/// Prefixes of the commands that `admit` does not limit. Otherwise an overly strict rate limit
+/// could block the very commands that are needed to inspect and undo it.
 const UNLIMITED_PREFIXES: [&str; 4] = ["agent.call", "guard.", "rate.", "setting."];
 
 /// Takes tokens from the rate limits of a command. `agent.call` is skipped here, because the call

@@ -45,18 +45,18 @@ pub enum ConfirmationLevel {
     Read,
     /// No confirmation: the change is easily undone.
     T0,
-    /// A sentence and a button.
+    /// The person reads one sentence and presses a button.
     T1,
-    /// The plan, and the typed name of the target.
+    /// The person reviews the plan and types the target's name.
     T2,
-    /// The typed name of the cluster, and a delay.
+    /// The person types the cluster's name and has to wait a moment.
     T3,
 }
 
 /// Programs that may execute a command with their own access token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ProgramAccess {
-    /// The command is for people alone. This is the default of a row.
+    /// No program may: the command is for people only. This is the default.
     People,
     Agents,
     Jobs,
@@ -114,6 +114,7 @@ macro_rules! commands {
             match command {
                 $($name => {
                     execute(control, Role::$role, arguments, |control, request: $request| {
+                        // If the row ends with `Caller`, pass the handler only the caller.
                         $(let control: &$client = &control.caller;)?
                         Box::pin($run(control, request))
                     })
@@ -174,7 +175,8 @@ pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
     Box::pin(async move {
         control.authorise(role).await?;
 
-        // Rate limits count a program under its own name, and a person under the stated session.
+        // For rate limits, a program is identified by its name, and a person by the `session`
+        // argument, if there is one.
         let actor = control.caller.name().or_else(|| actor(&arguments));
         let request = read(arguments)?;
         call_limits::admit(control, R::COMMAND, actor).await?;

@@ -2,6 +2,10 @@
 //!
 //! The handlers only unpack their requests; `operations::backup` does the work.
 //!
+//! A *conflict* is a snapshot that has diverged from the agent's current data. A stack's *original
+//! folders* are the ones it mounts on the computer where it was set up. A person may edit files
+//! there even while the stack runs elsewhere.
+//!
 //! Folders in requests are paths on this node's computer, where every client of the control
 //! interface also runs. The node reads and writes these folders itself, which preserves all file
 //! names and attributes.
@@ -29,7 +33,7 @@ const DEFAULT_LIMIT: u32 = 1_000;
 
 requests_with! {
     {}
-    /// Lists the names with data, each with its newest snapshot and its conflicts but without history.
+    /// Lists the agents that have data, even removed ones, with the newest snapshot and conflicts.
     ListData
 }
 
@@ -40,7 +44,8 @@ requests_with! {
     }
     /// Lists the snapshots of an agent on all reachable members.
     GetDataHistory
-    /// Starts a waiting agent from the best reachable snapshot, without later changes.
+    /// Starts an agent that is waiting for unreachable data. It uses the best reachable snapshot,
+    /// and so lacks any later changes.
     AcceptDataLoss
     /// Lists the edits in the original folders of a stack that have not reached the stack yet.
     ListEdits
@@ -103,7 +108,7 @@ pub struct DownloadData {
     pub folder: String,
 }
 
-/// Puts the files of a snapshot back, as a child of the present state.
+/// Restores the files of a snapshot. The result is a new snapshot on top of the current state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -115,7 +120,7 @@ pub struct RestoreData {
     pub path: Option<String>,
 }
 
-/// Deletes the other side of a conflict, or the data of a removed agent.
+/// Deletes a conflicting snapshot, or the data of a removed agent.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct DiscardData {

@@ -81,7 +81,8 @@ pub(super) async fn start(control: &Control, _: StartDemo) -> ApiResult<DemoStar
         return Err(error_from_stderr(&output.stderr));
     };
 
-    // The demo ends when its input closes, and `wait` would close it.
+    // The demo exits when its stdin closes, which is how it ends together with this node. `wait`
+    // would close stdin at once, so we take it out and hold it open ourselves.
     let input = process.stdin.take();
     control.demo.processes.spawn(async move {
         let _ = process.wait().await;

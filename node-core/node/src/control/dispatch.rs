@@ -23,11 +23,11 @@ use crate::{NodeHandle, Views, operations::backup::DataOperations};
 #[derive(Clone, Debug)]
 pub struct Control {
     pub(crate) node: NodeHandle,
-    /// User of the node, or the program of [`Self::for_token`].
+    /// On whose behalf commands run: the node's user, or a program (see [`Self::for_token`]).
     pub(crate) caller: Caller,
     pub(super) data: DataOperations,
     pub(super) demo: Demo,
-    /// Token of the HTTP endpoint; `None` until the endpoint is open.
+    /// Token of the HTTP endpoint; `None` until the endpoint is open. All clones share this slot.
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
     /// Becomes `true` when a person asks this node to stop.
     stop: Arc<watch::Sender<bool>>,
@@ -168,7 +168,8 @@ pub(super) fn freshness(stale: bool) -> Freshness {
 ///
 /// # Panics
 ///
-/// Always. Each command has one kind of outcome, so any other kind is a bug.
+/// Always. The command list gives each command one kind of outcome (invariant C1 in `control`), so
+/// any other kind is a bug.
 #[expect(
     clippy::panic,
     reason = "C1: the node and the command list disagree on the outcome of a command"

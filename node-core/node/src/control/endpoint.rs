@@ -90,7 +90,7 @@ impl Endpoint {
     }
 
     /// Returns the URL of the panel for standard output. Only a terminal gets the token, because
-    /// other output may end in a journal.
+    /// redirected output may end up in a system log.
     #[must_use]
     pub fn printable_panel(&self) -> String {
         if io::stdout().is_terminal() { self.panel() } else { self.url.clone() }
@@ -119,7 +119,7 @@ impl PersistedEndpoint {
 }
 
 impl EndpointFile {
-    /// Returns the content of the file at the start of the node.
+    /// Returns the endpoint as written at startup. The token may have been replaced since.
     #[must_use]
     pub fn endpoint(&self) -> &Endpoint {
         &self.endpoint
@@ -128,7 +128,7 @@ impl EndpointFile {
 
 impl Drop for EndpointFile {
     fn drop(&mut self) {
-        // Another node may have taken over the folder in the meantime.
+        // Another node may have started in this folder meanwhile. Don't delete its file.
         let data_dir = self.path.parent().unwrap_or(Path::new("."));
         let is_own_file = matches!(
             Endpoint::find(data_dir),

@@ -34,11 +34,11 @@ pub struct ApiError {
     /// Cause, tagged with its code.
     #[serde(flatten)]
     pub cause: ErrorCode,
-    /// Sentence on the effect of the error.
+    /// What happened, as a sentence.
     pub what: Box<str>,
-    /// Sentence on the reason.
+    /// Why it happened, as a sentence.
     pub why: Box<str>,
-    /// Sentence on the remedy.
+    /// What to do next, as a sentence.
     pub next: Box<str>,
 }
 
@@ -50,7 +50,7 @@ pub struct ApiError {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(tag = "code", rename_all = "snake_case")]
 pub enum ErrorCode {
-    /// The request lacks the token of the node's data folder.
+    /// The request has no valid access token.
     Unauthorized,
     /// The request has a foreign host name or origin.
     ForeignOrigin,
@@ -156,7 +156,7 @@ pub enum ErrorCode {
     NoLeader,
     /// Forced recovery of the Raft group is not possible.
     RecoveryImpossible { reason: String },
-    /// No successor of lost admins was accepted.
+    /// The attempt to appoint a new admin, after all admins were lost, was rejected.
     SuccessionRejected { reason: String },
     /// A coordination command was rejected.
     CoordinationRejected { reason: Box<CoordinationError> },
@@ -166,7 +166,7 @@ pub enum ErrorCode {
     SettingsRejected { reason: Box<SettingsError> },
     /// A ledger or auction command was rejected.
     MarketRejected { reason: Box<MarketError> },
-    /// The reservation of another user stands in the way; `reason` names its holder and its end.
+    /// Another user's reservation is in the way; `reason` says whose it is and when it ends.
     Reserved { reason: String },
     /// A task command was rejected.
     TaskRejected { reason: Box<TaskError> },
@@ -212,7 +212,7 @@ pub enum ErrorCode {
     HandOverIncomplete { agents: Vec<Name> },
     /// The problem is not open.
     NoOpenProblem,
-    /// The query exceeds the number of values in a reply.
+    /// The query would return more values than a reply may hold.
     TooManyPoints {
         points: u64,
         /// Maximum number of values.
@@ -287,7 +287,8 @@ impl ErrorCode {
 }
 
 impl ApiError {
-    /// Adapts the sentences to the failed command: a read has no outcome that could be unknown.
+    /// Adapts the sentences to the failed command. After a timeout they normally warn that the
+    /// outcome is unknown, which would be misleading for a command that only reads.
     pub(super) fn for_command(mut self, command: &str) -> Self {
         let is_read = COMMANDS
             .iter()

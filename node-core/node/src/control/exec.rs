@@ -1,7 +1,8 @@
-//! Commands that run a program in a running agent, and exchange its input and output.
+//! Runs a command line inside a running agent, like `docker exec`.
 //!
-//! A client opens a command, polls it with `exec.write` and `exec.read`, and closes it. If the
-//! agent runs elsewhere, this node relays the input and output; see `work::exec`.
+//! A client starts the command with `exec.open`, exchanges input and output by repeating
+//! `exec.write` and `exec.read`, and finally closes it. If the agent runs on another node, this
+//! node relays the input and output; see `work::exec`.
 
 use covey_types::{
     Name,
@@ -14,7 +15,8 @@ use ts_rs::TS;
 use super::{ApiResult, Control, ErrorCode};
 pub use crate::work::exec::InputOutcome;
 
-/// Starts a command in a running agent. The command ends after two minutes without a request for it.
+/// Starts a command in a running agent. The command ends after two minutes without a request for
+/// it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -36,7 +38,7 @@ pub struct ExecOpened {
     pub id: String,
 }
 
-/// Sends input to a command, and waits up to ten seconds for room.
+/// Sends input to a command. If its input buffer is full, waits up to ten seconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -65,13 +67,15 @@ pub(super) async fn open(control: &Control, request: OpenExec) -> ApiResult<Exec
     let OpenExec { name, command, service, terminal } = request;
     let words = command.unwrap_or_default();
 
-    // Each word is counted with the three bytes that encode its length.
+    // The command line may have to be sent to another node, so limit its encoded size. The encoding
+    // adds up to three bytes for the length of each word.
     let size: usize = words.iter().chain(&service).map(|word| word.len() + 3).sum();
     if size > ExecCommand::MAX_CHUNK_LEN {
         return Err(ErrorCode::RequestTooLarge { max: ExecCommand::MAX_CHUNK_LEN }.into());
     }
 
-    // Among replicas, prefer one that is running, and then one that at least has a node.
+    // Among replicas, prefer one that is running, and then one that at least has a node (`false`
+    // sorts before `true`).
     let views = control.view_now().await?;
     let agent = views
         .agents

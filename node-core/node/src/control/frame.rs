@@ -1,7 +1,8 @@
 //! Frames of a subscription, and the view that a subscriber builds from the frames.
 //!
 //! A topic is a table of JSON rows. A subscriber first receives a snapshot of all rows, and then
-//! patches with the changes. Applying the frames in order reproduces the table (C3).
+//! patches with the changes. Applying the frames in order reproduces the node's table exactly
+//! (invariant C3 in `control`).
 
 use std::collections::BTreeMap;
 
@@ -57,7 +58,7 @@ pub enum FrameError {
     NoId,
 }
 
-/// View of a subscriber: every row of the topic by its `id`.
+/// A subscriber's copy of a topic's table, with the rows keyed by their `id`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct TopicView(pub BTreeMap<String, Value>);
 

@@ -25,11 +25,12 @@ use crate::serve::https::{
 pub struct CreateAuthority {
     /// Domains that the authority covers besides `local`, `home.arpa` and `internal`; at most 16.
     pub domains: Vec<String>,
-    /// `true` to replace the present authority; all devices then have to install the new one.
+    /// `true` to replace the existing authority; all devices then have to install the new one.
     pub replace: bool,
 }
 
-/// Stores a certificate of one's own as a secret. It replaces a certificate with the same first name.
+/// Stores a certificate that the user supplies, as a secret. If a stored certificate has the same
+/// first host name, it is replaced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct AddCertificate {
@@ -41,7 +42,7 @@ pub struct AddCertificate {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct HttpsView {
     pub authority: Option<AuthorityView>,
-    /// Certificates of one's own that this node can read.
+    /// User-supplied certificates that this node can read.
     pub certificates: Vec<OwnCertificateView>,
     /// Addresses of the agents for which this node has a certificate; a host may begin with `*.`.
     pub addresses: Vec<String>,
@@ -54,7 +55,7 @@ pub struct HttpsView {
 pub struct AuthorityView {
     /// Name that devices show.
     pub name: String,
-    /// Domains beyond which the authority is not valid.
+    /// Domains for which the authority may issue certificates.
     pub domains: Vec<String>,
     /// Time of the creation, in milliseconds since the Unix epoch.
     pub created: Wall,
@@ -66,7 +67,7 @@ pub struct AuthorityView {
     pub link: String,
 }
 
-/// Certificate of one's own.
+/// Certificate that the user obtained elsewhere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct OwnCertificateView {
     /// Secret that holds the certificate and its key; removing it removes the certificate.
@@ -98,6 +99,7 @@ impl OwnCertificateView {
 }
 
 pub(super) async fn get(control: &Control, _: GetHttps) -> ApiResult<HttpsView> {
+    // Bring this node's certificates up to date first, so that the reply reflects recent changes.
     let https = &control.node.parts.https;
     https.renew().await;
     let state = https.certificates();
@@ -142,7 +144,8 @@ pub(super) async fn add(
     let certificate = ServerCertificate::from_pem(request.pem.reveal())
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
 
-    // An old file must not replace the certificate that works.
+    // Reject an expired certificate, because storing it could overwrite a valid one for the same
+    // host.
     if certificate.expires <= clock::wall() {
         let reason = "the certificate has expired".to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());

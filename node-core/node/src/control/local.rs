@@ -14,7 +14,8 @@ use super::{ApiResult, Control, ErrorCode, Frame, Viewport};
 pub struct Local {
     control: Control,
     runtime: Handle,
-    /// Owner of the commands, which continue after their caller has given up.
+    /// Running commands. Each has its own task, so that it finishes even if its caller stops
+    /// waiting.
     commands: TaskSet,
 }
 
@@ -89,7 +90,7 @@ impl Local {
 }
 
 impl Watching {
-    /// Returns the viewport, which reports the visible rows to the node.
+    /// Returns the handle with which the subscriber tells the node which rows are on screen.
     #[must_use]
     pub fn viewport(&self) -> &Viewport {
         &self.viewport

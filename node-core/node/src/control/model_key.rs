@@ -23,7 +23,8 @@ use crate::serve::{
     models::{hash_of_secret, new_secret, today},
 };
 
-/// Maximum number of keys. The usage of all keys is one value, which a busy node writes each second.
+/// Maximum number of keys. A node stores the usage of all keys in a single value, and rewrites it
+/// every second while it is busy, so that value has to stay small.
 const MAX_KEYS: usize = 100;
 
 /// Creates a key for the models.
@@ -55,16 +56,17 @@ pub struct RevokeModelKey {
     pub name: Name,
 }
 
-/// New key, which no later command returns.
+/// Newly created key. This is the only reply that contains its secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct NewModelKey {
     /// `sk-covey-` and 64 hexadecimal digits.
     pub key: String,
-    /// Addresses of this node for devices, without a path; empty outside of a home network.
+    /// Base URLs at which other devices reach the models; empty unless this node is in a home
+    /// network.
     pub addresses: Vec<String>,
 }
 
-/// Key for the models, without its secret. Days and months are those of UTC.
+/// Key for the models, without its secret. Days and months are counted in UTC.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ModelKeyView {
     pub name: Name,
@@ -155,14 +157,14 @@ async fn ids_of(control: &Control, name: &Name) -> ApiResult<Vec<ModelKeyId>> {
     Ok(ids)
 }
 
-/// Executes `command`, and tells the part of this node that serves models about the change.
+/// Executes `command`, and notifies this node's model registry that the keys have changed.
 async fn change(control: &Control, command: ModelKeyCommand) -> ApiResult<()> {
     control.execute(Command::ModelKey(command)).await?;
     control.node.parts.models.keys().notify();
     Ok(())
 }
 
-/// Returns the addresses of this node for devices, the one with TLS first.
+/// Returns the base URLs at which other devices reach the models through this node, HTTPS first.
 fn addresses(control: &Control) -> Vec<String> {
     let parts = &control.node.parts;
     let mut addresses = parts.gateway.model_addresses();

@@ -39,7 +39,8 @@ pub struct RevokeMember {
     pub lost: bool,
 }
 
-/// Accepts a member as the successor of lost admins, on this node alone.
+/// Accepts a member as the new admin after all admins were lost. This affects only this node; each
+/// member has to accept the successor itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct AcceptSuccessor {
@@ -65,7 +66,7 @@ pub struct SetRole {
     pub role: Role,
 }
 
-/// Previews the fail-over targets of the agents of a node.
+/// Shows where each agent of a node would move if that node were lost.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct WhatIfLost {
@@ -116,7 +117,7 @@ pub struct SetPortable {
     pub portable: Option<bool>,
 }
 
-/// Names the current network as a home of this computer.
+/// Marks the network that this computer is in now as one of its home networks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct SetHome {
@@ -136,7 +137,8 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
     precondition::check(&control.node, Operation::Retire(member), force).await?;
 
     if lost {
-        // A thief must not be able to delay the removal, or to hand over forged data.
+        // The computer may be in a thief's hands, so skip the hand-over. The thief could use it to
+        // delay the removal, or to give us forged data.
         control.execute(Command::Revoke { node: member }).await?;
         return control.execute(Command::UninviteAll).await;
     }
@@ -144,8 +146,8 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
     let hand_over = drain::drain(&control.node, member).await;
     precondition::check_hand_over(hand_over, force)?;
 
-    // A member that is still reachable first gives away the snapshots that only it stores, and is
-    // then asked to leave by itself.
+    // If the member is still reachable, let it leave in good order: copy the snapshots that exist
+    // only on its disk to other members, and then ask it to leave by itself.
     if is_alive(control, member).await? && member != control.node.id() && !force {
         last_copies::evacuate(&control.node, member).await?;
 
@@ -202,8 +204,8 @@ pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> 
         return Ok(());
     }
 
-    // The hand-over runs in its own task, so that it finishes even if the client disconnects. If it
-    // were left open, the node would accept no more agents.
+    // Run the hand-over in its own task, so that it finishes even if the client disconnects. A
+    // hand-over that was abandoned halfway would leave the node running, but refusing all agents.
     let (reply, outcome) = oneshot::channel();
     let task_control = control.clone();
     control.node.parts.tasks.spawn(async move {
@@ -234,6 +236,7 @@ pub(super) async fn wake(control: &Control, request: WakeNode) -> ApiResult<()> 
 /// Returns log lines, oldest first.
 pub(super) async fn log(control: &Control, request: ReadNodeLog) -> ApiResult<Vec<String>> {
     let ReadNodeLog { node, lines, search } = request;
+    // By default there is no limit, and the empty search text matches every line.
     let query =
         NodeLogQuery { lines: lines.unwrap_or(u32::MAX), search: search.unwrap_or_default() };
 

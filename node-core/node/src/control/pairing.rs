@@ -29,8 +29,9 @@ pub struct LeaveCluster {
     pub force: bool,
 }
 
-/// Requests admission to the cluster of a nearby node. An admin of a cluster with other members
-/// offers a lone node the membership instead.
+/// Asks to join the cluster of a nearby node. If this node is an admin of a cluster with several
+/// members and the nearby node is alone, the direction is reversed: that node is offered to join
+/// us.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct RequestJoin {
@@ -75,8 +76,8 @@ pub struct Dialled {
 #[serde(deny_unknown_fields)]
 pub struct Invite {
     /// Role of the new member; default
-    /// [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator while
-    /// another invite admits an admin. The default for a join key is worker.
+    /// [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator
+    /// while another invite admits an admin. The default for a join key is worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub role: Option<Role>,
@@ -147,6 +148,7 @@ pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> 
 
 pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult<()> {
     drain::prepare_leave(&control.node, request.force).await?;
+    // Give our Raft vote to another member, so that the others keep their majority.
     drain::transfer_vote(&control.node).await;
     control.execute(Command::LeaveCluster).await
 }
@@ -164,8 +166,11 @@ async fn role_or_default(control: &Control, requested_role: Option<Role>) -> Api
     }
 }
 
-/// Returns the default role of an invited node. It is at most operator while an open invite already
-/// admits an admin, because only the second node becomes an admin by default.
+/// Returns the default role of an invited node.
+///
+/// By default, only the second node of a cluster becomes an admin. If someone creates several
+/// invites before the first is used, each would look like the invite for the second node. So while
+/// an admin invite is open, further invites default to operator at most.
 fn default_invite_role(views: &Views) -> Role {
     let invites_admin = views.pairing.invites.iter().any(|invite| invite.role == Role::Admin);
     if invites_admin {
@@ -243,8 +248,8 @@ pub(super) async fn revoke_invite(control: &Control, request: RevokeInvite) -> A
 /// Dials the addresses of the invite until a member of its cluster responds, and uses the invite
 /// there.
 ///
-/// Other nearby nodes are not tried, because a user decides by its addresses whether to trust a
-/// link from a website.
+/// Only the addresses in the link are tried, not other nearby nodes. A link may come from a
+/// website, and the user has decided to trust it by looking at those addresses.
 pub(super) async fn join(control: &Control, request: Join) -> ApiResult<Dialled> {
     let InviteLink { key, addresses } = request
         .link
@@ -256,7 +261,8 @@ pub(super) async fn join(control: &Control, request: Join) -> ApiResult<Dialled>
         return Err(ErrorCode::PairingRejected { reason: Refusal::Member }.into());
     }
 
-    // If no address works, the error of the last address is reported.
+    // If no address works, report the error of the last one. The initial value is the error for a
+    // link without addresses.
     let mut result = Err(ErrorCode::BadLink { reason: LinkError::NoAddress.to_string() }.into());
     for address in addresses {
         result = dial_member(control, address, key.cluster).await;

@@ -28,8 +28,9 @@ pub struct AlertRuleRow {
     pub rule: AlertRule,
     pub subject_kind: MetricSubject,
     pub severity: Severity,
-    /// Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the
-    /// unit of a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
+    /// Threshold at which an alert is raised. Depending on the rule, the unit is percent, exits
+    /// within five minutes, milliseconds, or the unit of the metric that a user's rule watches.
+    /// `None` if the rule is off, and for the rules about lost nodes and lost quorum.
     pub raise: Option<f32>,
     /// Threshold to clear an alert, in the same unit.
     pub clear: Option<f32>,
@@ -41,7 +42,7 @@ pub struct AlertRuleRow {
     pub enabled: bool,
     /// Setting that defines the threshold; `None` if the rule has no threshold.
     pub setting: Option<String>,
-    /// Text of a rule in the setting `alerts.rules`; `None` for the rules of Covey.
+    /// Text of a user's rule in the setting `alerts.rules`; `None` for built-in rules.
     pub definition: Option<String>,
 }
 
@@ -84,12 +85,12 @@ pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec
     Ok(builtin_rules.chain(user_rules).collect())
 }
 
-/// Describes one of Covey's own rules, with the thresholds that the settings in `values` give it.
+/// Describes a built-in rule, with the thresholds that the settings in `values` give it.
 fn builtin_row(rule: AlertRule, values: &Values) -> Option<AlertRuleRow> {
     let thresholds = AlertThresholds::of(rule, values);
     let subject_kind = rule.subject_kind()?;
 
-    // These two rules have no threshold by which they could be turned off.
+    // Other rules are turned off through their threshold. These two have none, and are always on.
     let is_always_enabled = matches!(rule, AlertRule::NodeLost | AlertRule::NoQuorum);
     let raise_after = match (rule, thresholds) {
         (AlertRule::NodeLost, _) => values.alert_node_lost,

@@ -43,7 +43,7 @@ requests_with! {
     ListModelKeys
     /// Reads the certificates of this node, after an attempt to obtain missing ones.
     GetHttps
-    /// Removes the certificate authority of the cluster; certificates of one's own stay.
+/// Removes the cluster's certificate authority; user-supplied certificates stay.
     RemoveAuthority
     /// Lists the devices that are paired with this node.
     ListDevices
@@ -55,8 +55,8 @@ requests_with! {
     /// without the lost voters. Voters that return follow the new generation, and changes that only
     /// they held are lost.
     RecoverGroup
-    /// Quarantines the damaged store of the Raft group, if no other node can restore the store, and
-    /// starts an empty generation: the cluster loses the content of the store.
+/// Sets the Raft group's damaged store aside and starts over with an empty one, if no other node
+/// can restore it. The cluster loses everything in that store.
     QuarantineGroup
     /// Reads statistics of the stored events.
     GetEventStatistics
@@ -84,7 +84,7 @@ requests_with! {
     ListModelCopies
     /// Withdraws the join request of this node.
     Withdraw
-    /// Confirms that both nodes show the same code, in answer to an offer of the membership.
+/// Accepts an offer to join a cluster, by confirming that both nodes show the same code.
     ConfirmCode
     /// Lists schedules with their latest runs.
     ListSchedules
@@ -96,7 +96,7 @@ requests_with! {
     ListSecrets
     /// Lists running sessions and retained past sessions, latest first.
     ListSessions
-    /// Lists the records of agents in past sessions, on which weights depend.
+/// Lists how agents performed in past sessions, which can determine the weight of their votes.
     ListParticipantRecords
     /// Lists the available protocols with their options.
     ListProtocols
@@ -106,7 +106,7 @@ requests_with! {
     GetBalancer
     /// Reads whether a successor of lost admins can be accepted, and who awaits a confirmation.
     GetSuccession
-    /// Replaces the access token of this node, and ends all that the former token has open.
+/// Replaces this node's access token, and closes everything that was opened with the old one.
     ReplaceToken
     /// Reads the token with which Prometheus reads the metrics of the cluster from this node.
     GetMetricsToken

@@ -115,7 +115,7 @@ pub(super) async fn change(
 ) -> ApiResult<SettingsChanged> {
     let ChangeSettings { mut changes, expected, queue, key } = request;
 
-    // Every member stores the settings, so credentials move into secrets first.
+    // Every member can read the settings, so move any passwords in them into secrets first.
     for change in &mut changes {
         if let Some(value) = &mut change.value {
             *value = secret::conceal(control, &change.key, value).await?;

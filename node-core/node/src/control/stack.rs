@@ -1,8 +1,8 @@
 //! Commands that move stacks between Docker Compose and Covey.
 //!
-//! A stack is an agent that consists of containers. Covey *adopts* a project of Compose by taking
-//! it over as a stack, and *releases* a stack by handing it back. This module finds the projects
-//! and releases stacks; an adoption is started by the commands in `import`.
+//! A stack is an agent that consists of containers. Covey *adopts* a Compose project by taking it
+//! over as a stack, and *releases* a stack by handing it back. This module finds the projects and
+//! releases stacks; an adoption is started by the commands in `import`.
 
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,7 @@ use crate::{
 
 requests_with! {
     {}
-    /// Lists the projects of Compose on the reachable computers.
+/// Lists the Compose projects on the reachable computers.
     ListFoundStacks
     /// Reads the progress of the adoptions and releases on this computer.
     GetStackProgress
@@ -31,22 +31,23 @@ requests_with! {
 
 requests_with! {
     { pub name: Name }
-    /// Lists the effects of the release of a stack, and changes nothing.
+/// Shows what releasing a stack would do, and changes nothing.
     PreviewRelease
-    /// Cancels the first copy of the data of a stack, and with it the adoption or the update.
+/// Cancels the initial copy of a stack's data, and the adoption or update that it is part of.
     CancelStackCopy
 }
 
-/// Stops a stack, and hands it to Compose, also if the client disconnects.
+/// Stops a stack and hands it back to Compose. Continues even if the client disconnects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseStack {
     pub name: Name,
-    /// `true` writes the compose text and the variables that last ran to their files.
+    /// `true` writes the compose text and variables that the stack last ran with back to their
+    /// files.
     pub write_files: bool,
 }
 
-/// Projects of Compose that Covey does not run.
+/// Compose projects that Covey does not run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct FoundStacks {
     /// Projects by computer and name, those of this computer first.
@@ -72,11 +73,12 @@ pub(super) async fn list(control: &Control, _: ListFoundStacks) -> ApiResult<Fou
         let result =
             response.unwrap_or_else(|| Err("the container engine does not answer".to_owned()));
         match result {
-            // A node may report only its own projects.
+            // Ignore any project that a node reports on behalf of another node.
             Ok(stacks) => {
                 found.stacks.extend(stacks.into_iter().filter(|stack| stack.node == node));
             }
             Err(error) if node == me => found.error = Some(error),
+            // The reply has room only for this computer's error.
             Err(_) => {}
         }
     }
@@ -113,7 +115,7 @@ pub(super) async fn release(control: &Control, request: ReleaseStack) -> ApiResu
         plan.files.clear();
     }
 
-    // The work owns its data, because it continues if the client disconnects.
+    // The release continues even if the client disconnects, so it can't borrow from this request.
     let commands = control.clone();
     let work = async move {
         let error = stacks::release(&commands, &plan).await.err();

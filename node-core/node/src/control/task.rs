@@ -39,7 +39,7 @@ pub struct SubmitTasks {
     /// Submitting client; agents that submit for themselves may omit the name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<Name>,
-    /// W3C trace context; default: the context of the call that the submitting agent handles.
+    /// W3C trace context. By default, an agent continues the trace of the call that it is handling.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<TraceContext>,
 }
@@ -65,16 +65,16 @@ pub struct NewTaskRequest {
     /// Timeout for an attempt, from its start by the agent, in milliseconds: default 120,000, at
     /// most 2,592,000,000.
     pub timeout_ms: Option<u64>,
-    /// Number of attempts that may fail by the loss of the agent or a missing response: default 5,
-    /// at most 100.
+    /// Maximum number of attempts, in case the agent is lost or does not respond: default 5, at
+    /// most 100.
     pub attempts: Option<u32>,
     /// Idempotency key, at most 64 bytes: within ten minutes, or while the task is open, a repeated
     /// submission by the same caller returns the same task.
     #[ts(optional, type = "string")]
     pub key: Option<IdempotencyKey>,
-    /// Maximum payment in credits, for the owner of the node whose agent completes the task;
-    /// default: none. The amount is held from the submission on, and the price is set by auction,
-    /// so the queue requires the strategy `auction`.
+    /// Maximum price in credits; default: none. The amount is set aside when the task is submitted.
+    /// An auction sets the actual price, so the queue must use the strategy `auction`. The price
+    /// goes to the owner of the node whose agent completes the task.
     pub pay: Option<Credits>,
     /// JSON Schema for the response, without references, at most 32 KiB. An invalid response fails
     /// the attempt.
@@ -153,8 +153,8 @@ pub(super) async fn submit(caller: &Caller, request: SubmitTasks) -> ApiResult<T
     let mut new_tasks = Vec::new();
     for task_request in tasks {
         let mut task = task_request.into_task(session.clone(), caller)?;
-        // The trace is set after the idempotency key has been derived from the task, because a
-        // retry with the same key may belong to another trace.
+        // Set the trace only now, after `into_task` has bound the idempotency key to the task's
+        // contents. A retry may belong to another trace, and must still count as the same request.
         task.trace = trace;
         new_tasks.push(task);
     }
@@ -189,7 +189,7 @@ pub(super) async fn wait(caller: &Caller, request: WaitForTasks) -> ApiResult<Ta
     Ok(reply)
 }
 
-/// Checks that the caller may read a task that is a job.
+/// Checks that the caller may read a task. Only tasks that are jobs are restricted.
 fn check_access(caller: &Caller, view: &TaskView) -> ApiResult<()> {
     if view.is_job { caller.check_job_access(view.task) } else { Ok(()) }
 }
@@ -199,6 +199,8 @@ pub(super) async fn cancel(caller: &Caller, request: CancelTasks) -> ApiResult<T
     let tasks = check_task_count(request.tasks)?;
     let are_children = caller.job().is_some_and(|job| tasks.iter().all(|id| job.has_child(*id)));
 
+    // For a program, `cancel_own` lets the cluster check that it is the submitter. A job that
+    // cancels its own children has just been checked here.
     let cancelled = match caller.name() {
         Some(program) if !are_children => caller.task_client.cancel_own(&program, tasks).await?,
         _ => caller.task_client.cancel(tasks).await?,
@@ -259,7 +261,9 @@ impl NewTaskRequest {
         };
         let Some(key) = key else { return Ok(task) };
 
-        // The stored key also covers the submitter and the task itself, so it is derived last.
+        // The stored key is bound to the submitter and the task's contents, so that reusing it for
+        // another request is detected. It can therefore be computed only now that the task is
+        // built.
         let node = caller.primitives.consensus.node();
         let agent_name = agent.map(|agent| &agent.name);
         let submission = TaskCommand::Submit(vec![task.clone()]);

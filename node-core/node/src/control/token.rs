@@ -38,8 +38,9 @@ impl Token {
         unhex(text).map(Self)
     }
 
-    /// Returns the proof that the node at `port` knows the token, for one `nonce`: the port, and an
-    /// HMAC-SHA-256, which browsers can verify. The proof does not reveal the token.
+    /// Answers a client's challenge `nonce`, proving that the node at `port` knows the token
+    /// without revealing it. The proof consists of the port and an HMAC-SHA-256 over the nonce and
+    /// the port; browsers can verify that algorithm.
     #[must_use]
     pub fn proof(&self, nonce: &[u8; 32], port: u16) -> String {
         // The HMAC key is the token's 64 hexadecimal digits, which fill one SHA-256 block exactly.

@@ -21,7 +21,7 @@ pub struct ListTools {
     pub search: Option<String>,
 }
 
-/// Tool of an MCP server. A call of the agent with the name as method runs the tool.
+/// Tool of an MCP server. To run it, call `agent` with the tool's name as the method.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
 pub struct ToolView {
@@ -31,8 +31,8 @@ pub struct ToolView {
     pub title: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// JSON Schema of the arguments. It is kept as text, because forms follow the order of its
-    /// members.
+    /// JSON Schema of the arguments. It is kept as text to preserve the order of its properties,
+    /// which is the order in which a form shows them.
     pub schema: String,
     /// `true` if a call waits for the approval of a person.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

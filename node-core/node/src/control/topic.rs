@@ -21,8 +21,8 @@ pub enum Topic {
     Events,
     /// Log of an agent: the newest lines, then each new line. Rows are never removed.
     Logs { name: Name },
-    /// Changes of names and groups from now on, in order. A row marks missing changes. Rows are
-    /// never removed.
+    /// Changes of names and groups from now on, in order. If the subscriber has missed changes, a
+    /// special row marks the gap. Rows are never removed.
     Names {
         /// Prefix of the names; empty for all names.
         prefix: String,

@@ -30,8 +30,9 @@ pub(super) async fn agents(caller: &Caller, _: ListAgents) -> ApiResult<Vec<Agen
     Ok(agents)
 }
 
-/// Removes the parts of a view that may contain secrets of the agent, and the ids of its stored
-/// files, by which a job could fetch these files.
+/// Removes everything that other programs must not learn about an agent. Its command line,
+/// environment and last output may contain secrets. The ids of its stored files are removed too,
+/// because a job that knows an id can fetch the files.
 fn remove_private(agent: &mut AgentView) {
     match &mut agent.runtime {
         Runtime::Program(Program { command, env, tree, .. }) => {

@@ -1,5 +1,7 @@
-//! Ledger and auctions, as used by this node's user and agents, and the duties of this node as a
-//! steward, which acts on their deadlines.
+//! This node's side of the market: the ledger of credits, auctions and reservations.
+//!
+//! [`Market`] is the client through which the node's user and agents trade. Background tasks ask
+//! the agents for bids, and act when a deadline has passed, for example by closing an auction.
 //!
 //! The state is replicated by the Raft group ([`covey_cluster_logic::market`]), so this module
 //! stores none. Sealed bids of this node's user are the exception: their amounts and nonces, the

@@ -3,10 +3,10 @@
 //! A session is one run of a protocol, such as a vote, and its *steward* is the live member that
 //! hashing selects for it. The replicated state machine is `covey_cluster_logic::sessions`.
 //!
-//! The steward is stateless. A successor calls the participants whose response is not in the log
-//! again, under the same idempotency keys, so an agent that has responded repeats its response
-//! without handling the call twice. A model is asked again. People respond through questions,
-//! without the steward.
+//! The steward keeps no state. If it fails, the next steward looks in the log for the responses
+//! that are missing, and asks those participants again. It uses the same idempotency keys, so an
+//! agent that has already responded does not do the work twice; a model does. People are not asked
+//! by the steward: they get a question, which they answer with a command.
 
 mod launcher;
 mod model;

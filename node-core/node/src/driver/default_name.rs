@@ -14,7 +14,8 @@ pub(super) fn of_this_machine() -> String {
     from_host_name(&sysinfo::System::host_name().unwrap_or_default())
 }
 
-/// Returns the first label of a host name in lower case, as a word that commands and rules accept.
+/// Simplifies a host name to one lower-case word that can be typed in commands and rules. For
+/// example, `Annas MacBook.local` becomes `annas-macbook`.
 fn from_host_name(host_name: &str) -> String {
     let label = host_name.split('.').next().unwrap_or_default().to_lowercase();
     let words: Vec<&str> = label

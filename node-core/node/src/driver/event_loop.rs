@@ -2,8 +2,10 @@
 //!
 //! Each turn of the loop waits for an input or a timer, passes the queued inputs to the node, and
 //! executes the effects after each of them. It then does the periodic work: sampling the machine,
-//! checking the callers that wait for a route, and refreshing the views. A *ticket* is the number
-//! by which the reply to a command finds its requester.
+//! checking the callers that wait for a route, and refreshing the views.
+//!
+//! A *route* says on which node an agent runs. The *views* are the read-only copy of the node's
+//! state that clients see. A *ticket* is the number that matches a reply to its command.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -56,7 +58,7 @@ pub(crate) struct Driver {
     pub(super) parts: NodeParts,
     pub(super) views: ViewPublisher,
     problems: ShellProblems,
-    /// Queue for results of short tasks.
+    /// Queue through which short background tasks send their results back to the loop.
     pub(super) results: mpsc::Sender<Input>,
     /// Requesters that wait for the result of a command.
     pub(super) replies: HashMap<Ticket, oneshot::Sender<Result<CommandOutcome, CommandError>>>,
@@ -64,13 +66,14 @@ pub(crate) struct Driver {
     pub(super) last_ticket: u64,
     /// Pending commands that originate from the settings file.
     pub(super) profile_commands: BTreeSet<Ticket>,
+    /// Callers that wait until an agent has a route.
     pub(super) route_requests: RouteRequests,
     pub(super) lease_tasks: LeaseTasks,
     /// Members to which this node has a connection.
     pub(super) connected: BTreeSet<NodeId>,
     /// Nodes admitted to the fabric, the network of the members.
     pub(super) allowed: BTreeSet<NodeId>,
-    /// Last saved address book.
+    /// Addresses of peers, as last saved to the database.
     saved_addresses: Vec<PeerAddresses>,
     /// Time at which the address book was last compared with `saved_addresses`.
     addresses_checked_at: Instant,
@@ -79,7 +82,7 @@ pub(crate) struct Driver {
     pub(super) leaving: Option<LeaveProgress>,
     /// Ports at which programs on this machine reach agents.
     pub(super) listeners: TcpListeners,
-    /// Operations of the host on the data of agents; they end with the event loop.
+    /// Running operations on the agents' data; they are aborted when the event loop ends.
     pub(super) data_tasks: tokio::task::JoinSet<()>,
     /// Ports at which containers reach agents.
     pub(super) container_listeners: TcpListeners,
@@ -87,7 +90,7 @@ pub(crate) struct Driver {
     pub(super) uplink_probes: UplinkProbes,
 }
 
-/// Graceful leave in progress.
+/// Graceful shutdown in progress, called a *leave*. The node remains a member of its cluster.
 #[derive(Debug)]
 pub(super) struct LeaveProgress {
     pub(super) reason: String,
@@ -144,8 +147,8 @@ impl Driver {
         driver
     }
 
-    /// Maximum number of rounds of queued inputs that are handled before the event loop checks its
-    /// timers.
+    /// Maximum number of rounds before the loop turns to its periodic work, which a flood of inputs
+    /// would otherwise starve. A round takes one input from each queue.
     const MAX_ROUNDS: usize = 64;
     /// Interval for sampling the machine.
     const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -154,8 +157,9 @@ impl Driver {
     const ADDRESSES_INTERVAL: Duration = Duration::from_secs(10);
     /// Interval for checking pending route requests.
     const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(50);
-    /// Timeout of a graceful leave: hand-offs, copies, and the last exchange with the members. The
-    /// longest stop timeout of the agents adds to it.
+    /// Time allowed for a graceful leave: for handing off the agents, copying their data, and a
+    /// last exchange with the members. `leave` adds the time that the slowest agent may take to
+    /// stop.
     const LEAVE_TIMEOUT: Duration = Migration::LEAVE_TIMEOUT
         .saturating_add(Node::COPY_TIMEOUT)
         .saturating_add(Duration::from_secs(6));
@@ -203,6 +207,7 @@ impl Driver {
             }
 
             if self.views.due().is_some_and(|at| at <= now) {
+                // This rebuilds and publishes the views; we don't need the returned copy.
                 self.views.current_views(&self.node);
             }
 
@@ -276,6 +281,8 @@ impl Driver {
 
         self.update_membership();
         self.set_roles();
+
+        // The process is awake anyway, so fire other timers that are due, and save them a wake-up.
         timer::share_wakeup();
     }
 
@@ -292,6 +299,8 @@ impl Driver {
             }
         }
 
+        // Tell consensus whether we have caught up with the other members' gossip since starting or
+        // waking up. Until then, our picture of the membership may be outdated.
         let progress = if self.node.is_resuming() {
             PeerProgress::Resuming
         } else if self.node.is_settled() {
@@ -309,8 +318,10 @@ impl Driver {
             peer_loss: PeerLoss::Unconfirmed,
         };
 
-        // A portable computer that is away never counts its peer as lost, so that it does not run
-        // the schedules in place of the computer at home.
+        // In a cluster with a single voter, two partners take over each other's jobs and schedules,
+        // so consensus needs to know how sure we are that our partner is gone. A laptop that is
+        // away from home reports no loss: its partner is probably fine, and the schedules would run
+        // twice.
         if let Some(peer) = membership.partner(me)
             && !self.node.is_away()
         {
@@ -330,11 +341,13 @@ impl Driver {
         self.release_expired_names().await;
 
         match arrival {
-            // This node is the later of two with the same identity. It stops at once, without a
-            // graceful leave, because any message that it sends does harm.
+            // Another machine was already running with our identity, from a copy of the same data
+            // folder. Stop at once, without a graceful leave, because members would mistake our
+            // messages for its.
             DriverInput::Net(Err(DuplicateIdentity { address, later: true, .. })) => {
                 return Some(StopCause::DuplicateIdentity { address });
             }
+            // We were there first, so the other machine has to stop. Just tell the user.
             DriverInput::Net(Err(duplicate)) => {
                 self.problems.set_duplicate_identity(duplicate.address);
             }
@@ -376,7 +389,8 @@ impl Driver {
 
     /// Passes an input to the node, and executes the effects.
     pub(super) async fn handle(&mut self, input: Input) {
-        // Frequent inputs that change little must not make the views refresh at their full rate.
+        // Classify the input by its effect on the views. Routine inputs such as heartbeats arrive
+        // all the time, and would otherwise cause the views to be rebuilt constantly.
         let change = match &input {
             Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)
@@ -402,16 +416,20 @@ impl Driver {
         self.execute_effects().await;
     }
 
-    /// Passes randomness of the operating system to the node, since any step may make a key.
+    /// Gives the state machine fresh random bytes. It can't ask the operating system itself, and
+    /// any input may make it generate a key.
     fn renew_entropy(&mut self) {
-        // The node got its seed from the same source at its start. After a failure, keys derive
-        // from that seed and the last entropy, and are still unpredictable.
+        // A failure is harmless. Keys then derive from the random seed that the node got at its
+        // start and from the previous bytes, so they are still unpredictable.
         if let Ok(bytes) = entropy::bytes() {
             self.node.set_entropy(bytes);
         }
     }
 
-    /// Releases names with an expired lease, even if the monotonic clock was paused.
+    /// Tells the state machine if the lease on this node's names has expired.
+    ///
+    /// The state machine can miss that, because its monotonic clock may pause while the machine
+    /// sleeps. `name_lease` also checks the uptime, which keeps counting.
     async fn release_expired_names(&mut self) {
         if let Some(claim) = self.parts.name_lease.take_expired() {
             self.lease_tasks.release(claim);
@@ -453,8 +471,9 @@ impl Driver {
             }
             DriverRequest::Settings(values) => self.handle(Input::Settings(values)).await,
             DriverRequest::Read(read) => {
-                // After the machine has slept, the node may not have processed the expiry of its
-                // name lease yet. The read must not see such names.
+                // If the machine has just woken up, timers may be overdue, such as the expiry of
+                // the name lease. Handle them first, so that the read doesn't see names that we no
+                // longer own.
                 self.on_timeout().await;
                 (read.0)(&self.node);
             }
@@ -493,6 +512,9 @@ impl Driver {
 
         let actor = self.node.id();
         self.handle(Input::Command { ticket, actor, command }).await;
+
+        // The leave may have changed which stacks should keep running, so update their watchdog
+        // now.
         self.parts.host.renew_stack_leases(&self.node.stack_leases());
     }
 
@@ -501,9 +523,10 @@ impl Driver {
         Ticket(self.last_ticket)
     }
 
-    /// Does the work that is due once a second: renews the leases of stacks, and reports the state
-    /// of the machine and of the components to the node.
+    /// Does the work that is due once a second, mostly reporting the state of the machine and of
+    /// the components to the state machine.
     async fn sample(&mut self) {
+        // A watchdog process stops this node's container stacks if their leases are not renewed.
         self.parts.host.renew_stack_leases(&self.node.stack_leases());
         self.set_roles();
 
@@ -539,7 +562,8 @@ impl Driver {
         self.handle(Input::Networks(covey_net::local_networks())).await;
     }
 
-    /// Reports the problems of the shell to the node, and faults of the disk to the other members.
+    /// Reports problems that the state machine can't see itself. A change in the disk's health is
+    /// reported separately, because the other members are told about it.
     async fn report_problems(&mut self) {
         let damaged = self.parts.content.damaged().iter().map(|tree| tree.content).collect();
         self.handle(Input::DamagedContent(damaged)).await;
@@ -568,7 +592,7 @@ impl Driver {
         }
     }
 
-    /// Updates the roles by which the requests of members are checked.
+    /// Gives the RPC layer each member's current role, against which it checks incoming requests.
     pub(super) fn set_roles(&self) {
         let members = self.allowed.iter().copied().chain([self.node.id()]);
         let roles = members.filter_map(|node| Some((node, self.node.role_of(node)?)));

@@ -2,7 +2,7 @@
 //!
 //! Once the lease has expired, another node may hold these names, so this node must stop using them
 //! in time. The monotonic clock alone cannot ensure that, because it may pause while the machine
-//! sleeps. The end of the lease is therefore also measured by the machine's uptime.
+//! sleeps. So the end of the lease is also measured in the machine's uptime, which includes sleep.
 
 use std::{sync::Arc, time::Duration};
 
@@ -18,7 +18,7 @@ pub(crate) struct NameLeaseClock(Arc<Mutex<Option<LeaseEnd>>>);
 
 #[derive(Clone, Copy, Debug)]
 struct LeaseEnd {
-    /// Id of the claim to which the lease was granted.
+    /// Id of the request for which the lease was granted; see `lease_tasks`.
     claim: Epoch,
     at: Instant,
     /// The same moment as `at`, as time since the machine booted.

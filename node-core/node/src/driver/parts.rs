@@ -83,7 +83,8 @@ impl NodeParts {
             .or_else(|| self.critical_tasks().iter().find_map(TaskSet::panic))
     }
 
-    /// Returns the tasks of the lower crates, none of which can be restarted.
+    /// Returns the tasks of Raft, the network and the runner, which can't be restarted after a
+    /// panic.
     pub(crate) fn critical_tasks(&self) -> Vec<TaskSet> {
         let mut tasks = self.consensus.tasks();
         tasks.extend([self.net.tasks().clone(), self.host.tasks().clone()]);

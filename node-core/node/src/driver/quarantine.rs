@@ -1,9 +1,9 @@
-//! Quarantine of data before a node starts: a damaged database, the stores of a later version, or
-//! the data of a lost identity.
+//! Quarantines data with which a node cannot start: a damaged database, stores written by a newer
+//! version of Covey, or data whose identity file (the node's private key) is lost.
 //!
 //! To quarantine data is to move it aside, so that the node can start with empty stores while a
-//! person can still inspect the old ones. The move happens under the lock of the data folder, and
-//! therefore never beside a running node.
+//! person can still inspect the old ones. We hold the data folder's lock during the move, so no
+//! node can be using the files.
 
 use std::{
     fs, io,
@@ -81,8 +81,8 @@ pub async fn quarantine_later_stores(
     Ok(target)
 }
 
-/// Data of one identity in the data folder. Settings, the lock and the control file belong to the
-/// folder itself.
+/// Entries of the data folder that belong to one node identity, and that a new node must not
+/// inherit. Everything else, such as the lock and the endpoint file, stays where it is.
 const IDENTITY_FILES: [&str; 14] = [
     "covey.db",
     "covey.db-wal",

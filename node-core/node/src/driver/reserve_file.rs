@@ -1,4 +1,7 @@
 //! Reserve file: space that a node sets aside, so that it can start on a full disk.
+//!
+//! Starting a node takes a few writes. While the disk has room, the node therefore keeps a file of
+//! filler in its data folder. If it finds the disk full at a later start, it shrinks that file.
 
 use std::{
     fs::File,
@@ -12,7 +15,7 @@ use covey_os::volume;
 const FILE: &str = "reserve";
 /// Size of a complete reserve in bytes.
 const FULL_BYTES: u64 = 8 << 20;
-/// Free bytes that suffice for the writes of a start, which take some hundred kilobytes.
+/// Free space in bytes that is enough to start a node, which writes a few hundred kilobytes.
 const START_BYTES: u64 = 2 << 20;
 
 /// Frees half of the reserve if the disk is too full for a start. The rest stays for later starts,
@@ -26,11 +29,11 @@ pub(super) fn release_if_needed(folder: &Path) -> io::Result<()> {
     let file = File::options().write(true).open(folder.join(FILE))?;
     file.set_len(file.metadata()?.len() / 2)?;
 
-    // A journaling file system reuses the blocks only after a commit.
+    // A journaling file system reuses the freed blocks only after it has committed the truncation.
     file.sync_all()
 }
 
-/// Completes the reserve if the disk has ample room.
+/// Grows the reserve file to its full size if the disk has ample room.
 pub(super) fn refill(folder: &Path) -> io::Result<()> {
     let Some((free_bytes, _)) = volume::room(folder) else { return Ok(()) };
     if free_bytes < 4 * FULL_BYTES {
@@ -46,14 +49,15 @@ pub(super) fn refill(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Gives a file [`FULL_BYTES`] of the disk.
+/// Makes `file` occupy [`FULL_BYTES`] on the disk.
 fn allocate(mut file: &File) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     if rustix::fs::fallocate(file, rustix::fs::FallocateFlags::empty(), 0, FULL_BYTES).is_ok() {
         return Ok(());
     }
 
-    // Zeros would take no space on a file system that compresses.
+    // Write pseudo-random bytes, because zeros would take no space on a file system that
+    // compresses.
     let mut noise = vec![0; usize::try_from(FULL_BYTES).map_err(io::Error::other)?];
     blake3::Hasher::new().finalize_xof().fill(&mut noise);
     file.write_all(&noise)

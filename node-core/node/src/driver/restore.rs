@@ -27,6 +27,7 @@ pub(crate) fn restore_node(
     values: &Values,
 ) -> Result<(Clock, Node), StartError> {
     let default_name = options.name.clone().unwrap_or_else(default_name::of_this_machine);
+    // `host_name` is set only if the name was derived from the host name, not chosen by the user.
     let host_name = if options.name.is_none() { Some(default_name.clone()) } else { None };
 
     let restore = Restore {
@@ -50,8 +51,9 @@ fn with_configured_limits(machine: Machine, values: &Values) -> Machine {
     Machine { weight, max_agents: values.max_agents, ask: values.market_ask, ..machine }
 }
 
-/// Returns the settings that differ from the node's stored profile, as commands of the owner, so
-/// that they are persisted and published like any other change.
+/// Returns a command for each start option that differs from the node's stored profile. By going
+/// through commands, these changes are persisted and published as if the user had made them at
+/// runtime.
 pub(crate) fn profile_commands(options: &StartOptions, profile: Option<&Profile>) -> Vec<Command> {
     let mut commands = Vec::new();
 

@@ -98,10 +98,10 @@ impl RouteRequests {
     }
 }
 
-/// Returns `true` if `route` is worth an attempt after the caller's previous one. `reachable`
-/// states whether the route's node is connected, or is this node.
+/// Returns `true` if `route` is worth trying, given how the caller's previous attempt (`after`)
+/// failed. `reachable` is whether the route leads to this node or to a connected peer.
 pub(super) fn is_useful(route: Route, after: PreviousAttempt, reachable: bool) -> bool {
-    // Epoch 0 marks a name without an instance of an agent behind it.
+    // The epoch numbers the instances of an agent. Zero means that there is no instance to call.
     if route.epoch == Epoch(0) {
         return false;
     }

@@ -40,7 +40,7 @@ pub struct McpMessage {
 impl McpMessage {
     /// Notification that ends the handshake. The client then receives notifications about changes.
     pub const INITIALIZED: &str = "notifications/initialized";
-    /// Notification of a client that needs no response any more.
+    /// Notification by which a client cancels one of its requests.
     pub const CANCELLED: &str = "notifications/cancelled";
 
     /// Parses a message.
@@ -60,8 +60,8 @@ impl McpMessage {
         serde_json::from_slice(text).map_err(|error| McpError::unreadable(&error))
     }
 
-    /// Returns the id of the request that a [`CANCELLED`](Self::CANCELLED) notification with
-    /// `params` names.
+    /// Returns the id of the request to cancel, given the `params` of a
+    /// [`CANCELLED`](Self::CANCELLED) notification.
     pub fn cancelled(params: &Members) -> Option<&RawValue> {
         params.get("requestId").map(|id| &**id)
     }

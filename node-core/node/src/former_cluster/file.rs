@@ -25,7 +25,7 @@ use ts_rs::TS;
 pub struct Archive {
     /// Time at which the node left the cluster, by its own clock. Also the id of the archive.
     pub left: Wall,
-    /// State outside consensus.
+    /// State that is not replicated through Raft, such as agents and CRDT counters.
     pub state: ExportedState,
     /// State of the Raft group; `None` if the store was unreadable.
     pub group: Option<ArchivedGroup>,

@@ -9,8 +9,9 @@ use ts_rs::TS;
 
 use super::ArchivedGroup;
 
-/// Consequences for this node's state if it joins another cluster. Conflicts with names of the new
-/// cluster are unknown in advance: existing values win, and each conflict is recorded as an event.
+/// What happens to this node's state if it joins another cluster. We cannot know in advance which
+/// names the new cluster uses already. Where names clash, the new cluster's value wins, and the
+/// conflict is recorded as an event.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct JoinPlan {
     /// Name of the cluster to leave.
@@ -38,8 +39,8 @@ pub struct JoinPlan {
     pub variables: Listed,
     /// Decisions; archived.
     pub decisions: Listed,
-    /// Secrets of this node's user; kept like the agents. Members of the other cluster that run
-    /// agents of other nodes can read them.
+    /// Secrets of this node's user; kept or archived like the agents. In the new cluster, any
+    /// member that accepts agents from other nodes can read them.
     pub secrets: Listed,
 }
 
@@ -68,10 +69,10 @@ impl Listed {
 }
 
 impl JoinPlan {
-    /// Creates the plan from the state outside consensus and the state of the Raft group.
+    /// Creates the plan from the node's own `state` and from its copy of the Raft state, `group`.
     #[must_use]
     pub fn new(state: &ExportedState, group: &ArchivedGroup) -> Self {
-        // Counters and variables exist both inside and outside of consensus.
+        // A counter or variable is replicated either through Raft or by gossip, so list both kinds.
         let counters = group.counters.iter().chain(&state.counters);
         let variables = group.variables.iter().chain(&state.variables);
 

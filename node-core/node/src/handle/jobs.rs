@@ -24,12 +24,13 @@ impl TaskClient {
         self.read_tasks(|tasks, clock| tasks.jobs(before, limit, clock))
     }
 
-    /// Returns a job; includes every job that any node accepted before the request.
+    /// Returns a job. If it was just submitted through another node, waits for this node to catch
+    /// up.
     ///
     /// # Errors
     ///
-    /// [`TaskError::UnknownTask`], also for other tasks and for jobs that are no longer retained;
-    /// see [`ProposeError`].
+    /// [`TaskError::UnknownTask`] if `id` is unknown, is no longer retained, or names a task that
+    /// is not a job; see also [`ProposeError`].
     pub async fn job(&self, id: u64) -> Result<JobView, ProposeError> {
         self.wait_until_known(&[id]).await?;
 
@@ -37,7 +38,8 @@ impl TaskClient {
         view.ok_or_else(|| ProposeError::Refused(TaskError::UnknownTask { task: id }.into()))
     }
 
-    /// Returns the nesting level of the jobs that the job `parent` submits; 0 without a parent.
+    /// Returns how deeply a new job is nested if the job `parent` submits it: 0 without a parent, 1
+    /// for the child of a top-level job, and so on.
     pub(crate) fn job_level(&self, parent: Option<u64>) -> Result<usize, ProposeError> {
         match parent {
             Some(job) => self.read_tasks(|tasks, _| tasks.level_within(job)),

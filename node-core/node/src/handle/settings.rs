@@ -58,8 +58,8 @@ impl NodeHandle {
         &self.settings
     }
 
-    /// Proposes a change of settings, or queues the change on request if no majority is reachable.
-    /// This node has applied a committed change on return.
+    /// Proposes a change of settings. If no majority is reachable and `request.queue` is set,
+    /// queues the change instead. This node has applied a committed change on return.
     ///
     /// If the future is dropped, the change may still be applied.
     ///
@@ -75,8 +75,7 @@ impl NodeHandle {
             Settings::check(changes)?;
         }
 
-        // While changes are queued, a further change with `queue` goes behind them, so that the
-        // order is kept.
+        // If earlier changes are still queued, queue this one too, so that it cannot overtake them.
         if queue && !self.settings.view().pending.is_empty() {
             let pending = self.settings.queue(command, key).await?;
             return Ok(SettingsChanged::Queued { pending });

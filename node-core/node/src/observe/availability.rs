@@ -1,8 +1,9 @@
 //! Availability of agents: when each was up, down, or stopped.
 //!
 //! Every node records what it sees of all agents into one history, and merges the histories of the
-//! other members into it. Time without a record is unknown. Events cannot serve instead: repeated
-//! events are aggregated, and none is written when the power fails.
+//! other members into it. Time without a record is unknown. We cannot derive this history from the
+//! event log, because repeated events are aggregated there, and a node that loses power writes no
+//! event at all.
 //!
 //! Three tasks share the history: `sampler` adds to it, `exchange` merges the histories of the
 //! members, and `files` saves it.
@@ -38,9 +39,10 @@ pub(crate) struct Availability {
     rpc: NodeRpc,
     folder: PathBuf,
     state: Arc<Mutex<State>>,
-    /// Separate from `state`, since the event loop reads it and must not wait for a report.
+    /// Has its own lock because the event loop reads it, and must not be blocked while a report
+    /// holds the lock on `state`.
     recorder: Arc<Mutex<Recorder>>,
-    /// Requests an exchange with the members.
+    /// Wakes the `exchange` task ahead of its schedule.
     exchange_due: Arc<Notify>,
 }
 
@@ -54,7 +56,7 @@ struct State {
 }
 
 impl State {
-    /// Returns the corrected time.
+    /// Returns the current time, adjusted to agree with the members' clocks.
     fn now(&self) -> Wall {
         Wall(clock::wall().0.saturating_add_signed(self.clock_offset_ms))
     }
@@ -85,7 +87,8 @@ pub(crate) fn start(
 }
 
 impl Availability {
-    /// Time that a report waits for the members. A silent member must not delay a page for longer.
+    /// How long a report waits for the members' latest records. It is short, so that an
+    /// unresponsive member does not hold up the user interface.
     const REPORT_WAIT: Duration = Duration::from_millis(700);
 
     /// Reports the availability, including the latest records of the reachable members.

@@ -1,6 +1,7 @@
 //! Forwards the changes committed by the Raft group to the node, which stores them as events.
 //!
-//! Each start forwards all changes that the Raft group retains; the node skips known ones.
+//! We don't persist how far we got. After a restart we forward all changes that the Raft group
+//! still retains, and the node skips those that it has stored already.
 
 use std::{sync::Arc, time::Duration};
 
@@ -10,9 +11,11 @@ use tokio::{sync::mpsc, time::sleep};
 
 use crate::base::Base;
 
-/// Delay for batching changes: one commit of the store per change would slow the Raft group down.
+/// Time for which changes are collected into a batch. A database commit for every single change
+/// would slow the Raft group down.
 const BATCH_DELAY: Duration = Duration::from_millis(50);
-/// Batch size that ends the delay early: the Raft group retains only a thousand changes.
+/// Number of changes at which a batch is forwarded early. The Raft group retains only the latest
+/// thousand, so waiting longer could lose some.
 const BATCH_SIZE: u64 = 250;
 
 /// Starts the forwarding.
@@ -20,7 +23,8 @@ pub(crate) fn start(base: &Base) {
     base.supervise("change events", |base| follow(base.consensus, base.inputs));
 }
 
-/// Runs until the node or the consensus task ends.
+/// Forwards from the current Raft group, and starts over whenever that group is replaced. Runs
+/// until the node or the consensus task ends.
 async fn follow(consensus: ConsensusHandle, inputs: mpsc::Sender<Input>) {
     let mut group_changes = consensus.subscribe();
     loop {
@@ -39,6 +43,7 @@ async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
     // Without a group, wait until `follow` cancels this future.
     let Some(group) = group else { return std::future::pending().await };
 
+    // `head` is the sequence number of the newest committed change.
     let mut head = group.subscribe_changes();
     let mut forwarded_seq = 0;
 
@@ -58,6 +63,7 @@ async fn forward(group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
             return std::future::pending().await;
         }
 
+        // There is a new change. Give others a moment to join its batch.
         tokio::select! {
             () = sleep(BATCH_DELAY) => {}
             _batch_full = head.wait_for(|current_head| *current_head >= seen_head + BATCH_SIZE) => {}

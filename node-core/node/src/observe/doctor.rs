@@ -1,7 +1,8 @@
-//! Diagnosis of discovery and connectivity: checks, evidence and fixes.
+//! `covey doctor`: finds out why nodes cannot discover or reach each other, and suggests fixes.
 //!
-//! `examine` is a pure function of the evidence from the networks, the views and the machine, so
-//! each cause has a test without a network. The networks and `machine` collect the evidence.
+//! The evidence is collected first: `covey_net` probes the network, and the `machine` module
+//! inspects this computer. `examine` is a pure function of that evidence and of the node's views,
+//! so each diagnosis can be tested without a network.
 //!
 //! Verdicts require evidence: a port that no other node has tried is `unknown`, not `ok`.
 

@@ -8,7 +8,8 @@
 //!
 //! - **A3 Absent is absent.** Metrics that the system does not provide, or that were not collected
 //!   in time, are omitted.
-//! - **B1 Bounded.** The files are limited by [`MAX_LEN`], and a response to one frame.
+//! - **B1 Bounded.** The size of the files is limited by [`MAX_LEN`], and each response fits into
+//!   one network message.
 //!
 //! # Out of scope
 //!

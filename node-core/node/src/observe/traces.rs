@@ -1,21 +1,22 @@
 //! Traces: the path of a request through services, agents and tasks, across nodes.
 //!
-//! A trace begins at the gateway, or with a message that states a trace context. The context
-//! travels with each message that follows. Each step is a span, measured by the node that sends the
-//! message, and stored there in memory. A reader collects the spans of a trace from all nodes. With
-//! the setting `traces.endpoint`, each node also sends its spans to an OpenTelemetry collector.
+//! A trace begins at the gateway, or with a message that carries a trace context. The context is
+//! passed on with each message that follows. Each step is a span, which the node that sends the
+//! message measures and keeps in memory. To show a trace, a node collects its spans from all
+//! members. With the setting `traces.endpoint`, each node also sends its spans to an OpenTelemetry
+//! collector.
 //!
-//! Calls without a trace context cause no allocation for traces, and no reading of a clock.
+//! For a call without a trace context, tracing neither allocates nor reads a clock.
 //!
 //! # Invariants
 //!
 //! - **Y1 Bounded.** The spans in memory, and the spans that wait for the collector, are limited in
-//!   number. At the limit of the memory, the oldest trace is evicted as a whole.
+//!   number. When the limit for memory is reached, the oldest trace is evicted as a whole.
 //!
 //! # Not here
 //!
-//! Trace context: `covey_types::trace`. Spans of requests to services: `gateway`; of calls and
-//! tasks: `handle`.
+//! The trace context is defined in `covey_types::trace`. The spans themselves are begun by the code
+//! that sends a message, such as `serve::gateway` for requests to services.
 
 mod collector;
 mod otlp;

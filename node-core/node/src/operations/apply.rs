@@ -1,4 +1,5 @@
-//! Application of a plan: its comparison with the cluster, and the steps that make both equal.
+//! Applies a plan: compares it with the cluster, and takes the steps that make the cluster match
+//! it.
 //!
 //! A *plan* lists the agents, schedules and secrets that a file asks for, such as a compose file.
 //! `covey_import` makes the plan, and this module carries it out for `covey apply` and the panel.
@@ -36,10 +37,12 @@ pub struct ImportOutcome {
     pub error: Option<String>,
 }
 
-/// Takes the steps of a plan up to the first failure. The steps go on if this future is dropped.
+/// Executes the steps of a plan, and stops at the first failure. Once begun, the steps continue
+/// even if this future is dropped.
 ///
-/// With `replace`, replaces agents that do not belong to the file. Of the agents and schedules that
-/// the file no longer has, removes only those in `remove`.
+/// If an agent with a planned name exists but did not come from this file, it is overwritten only
+/// if `replace` is set. An agent or schedule that was deleted from the file is removed only if it
+/// is listed in `remove`.
 pub(crate) async fn run(
     commands: Box<dyn StepCommands>,
     running: &DataOperations,
@@ -47,8 +50,9 @@ pub(crate) async fn run(
     replace: bool,
     remove: &[Name],
 ) -> Result<Vec<ImportOutcome>, PlanError> {
-    // A person has seen the mount classes that a plan has already, so these classes are kept even
-    // if the files have changed since.
+    // A mount's *class* decides whether its files are snapshotted and move with the agent. If the
+    // plan has classes already, the user has reviewed them, so we keep them even if the files on
+    // disk have changed since.
     if plan.agents.iter().all(|agent| agent.mounts.is_empty()) {
         classify(commands.node(), &mut plan).await?;
     }
@@ -64,6 +68,8 @@ pub(crate) async fn run(
         ImportAction::Remove => remove.contains(&step.name),
     });
 
+    // If the caller is gone by the time the work fails, the failure is reported as a problem of
+    // these agents.
     let names: Vec<Name> = steps
         .iter()
         .filter(|step| step.subject == ImportSubject::Agent)

@@ -95,7 +95,8 @@ impl AsyncCalls {
         Some(ResultSlot { calls: self.clone(), handle, result: sender })
     }
 
-    /// Waits for the result of a call; `None` if the handle is unknown.
+    /// Waits up to `wait` for a call's result. Returns `None` if the handle is unknown or its
+    /// result was evicted, and `Some(None)` if the call is still pending.
     pub(crate) async fn wait_for_result(
         &self,
         handle: AsyncHandle,

@@ -34,8 +34,8 @@ pub struct RpcCall {
     pub signed: bool,
     /// Trace context, which is passed to the agent.
     pub trace: Option<TraceContext>,
-    /// Epoch of the latest instance that may get the call; `None` for any instance. If a later
-    /// instance runs, the agent counts as stopped.
+    /// Highest epoch (the number of an agent's instance) that may get the call; `None` for any. If
+    /// a newer instance runs by now, the call fails as if the agent were stopped.
     pub latest: Option<Epoch>,
 }
 

@@ -85,13 +85,14 @@ impl FrameHead<'_> {
     /// Returns the lowest role that may send the frame.
     pub(super) fn required_role(&self) -> Role {
         match self {
-            // Observers run no agents and call none, so they have no logs and see no failures.
+            // Observers neither run nor call agents, so they have no calls, logs or circuit breaker
+            // changes to send.
             Self::Call { .. }
             | Self::Keyed { .. }
             | Self::LogCopies { .. }
             | Self::Breaker { .. } => Role::Worker,
-            // Each query has its own role as well, and a response reaches only a caller that asked
-            // its sender.
+            // Any member may send these. Log requests and queries are checked again by their
+            // handlers, and a response is dropped unless this node has asked its sender.
             Self::Logs { .. }
             | Self::Ask { .. }
             | Self::Value { .. }

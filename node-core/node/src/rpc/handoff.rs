@@ -1,7 +1,8 @@
 //! Transfer of stored responses in a hand-off, the planned move of an agent to another node.
 //!
 //! A node remembers the responses to calls with an idempotency key. The new node of an agent
-//! fetches them from the old node, so that a retry after the move is not executed again (C4).
+//! fetches them from the old node, so that a retry after the move is not executed again
+//! (invariant C4 in `rpc`).
 
 use std::time::Duration;
 
@@ -23,13 +24,13 @@ pub(crate) struct ResponsesQuery {
 impl PeerQuery for ResponsesQuery {
     const NAME: &'static str = "responses";
     const ROLE: Role = Role::Worker;
-    /// Limit for all pages together, since callers wait meanwhile. A gigabit link transfers a full
-    /// window of 64 MiB in a third of this time.
+    /// Limit for all pages together, since callers wait meanwhile. A node stores at most 64 MiB of
+    /// responses, which a gigabit link transfers in a third of this time.
     const TIMEOUT: Duration = Duration::from_secs(2);
     type Response = Vec<StoredResponse>;
 }
 
-/// Serves the stored responses of each agent to the target of its hand-off.
+/// Lets the node to which an agent is moving fetch that agent's stored responses.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let requests = base.requests.clone();
     rpc.offer_responses(move |agent| {
@@ -57,8 +58,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         });
     }
 
-    /// Fetches the stored responses of an agent from the source of its hand-off. The hand-off
-    /// cannot be undone at this point, so a failure has the effect of a crash of the source.
+    /// Fetches an agent's stored responses from `source`, its old node. The move cannot be undone
+    /// at this point, so after a failure the responses are lost, just as if `source` had crashed.
     pub(crate) async fn fetch_responses(&self, source: NodeId, agent: &Name) {
         if timeout(ResponsesQuery::TIMEOUT, self.import_pages(source, agent)).await != Ok(true) {
             tracing::warn!(%agent, peer = ?source, "stored responses did not move with the agent");

@@ -1,7 +1,8 @@
 //! Pending requests between this node and one peer.
 //!
 //! A link is bookkeeping, not a connection. It matches the responses of a peer to the waiting
-//! callers by request id, and limits the calls in progress in both directions (C2).
+//! callers by request id, and limits the calls in progress in both directions (invariant C2 in
+//! `rpc`).
 
 use std::{
     collections::HashMap,
@@ -82,6 +83,7 @@ impl PeerLink {
 
     /// Fails every pending request after the loss of the connection.
     pub(super) fn fail_pending(&self) {
+        // Dropping the senders wakes each caller with a closed channel.
         self.pending.lock().clear();
     }
 

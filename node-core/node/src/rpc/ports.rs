@@ -54,8 +54,8 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
     /// Returns the newest `lines` log lines of an agent, oldest first; blocks while it reads the
     /// disk.
     ///
-    /// Without the filter `stored`, these are the lines in memory; with it, the matching lines of
-    /// all that this node has stored.
+    /// If `stored` has a filter, searches this node's whole stored log; otherwise returns only the
+    /// lines in memory.
     fn logs(&self, name: &Name, lines: usize, stored: Option<&LogFilter>) -> Vec<LogLine>;
 
     /// Returns `true` if another member may read the log of an agent.
@@ -65,7 +65,8 @@ pub(crate) trait Agents: Clone + Send + Sync + 'static {
     fn store_log_copies(&self, from: NodeId, name: &Name, lines: Vec<LogLine>);
 }
 
-/// Agents of a real node. The runner hosts them, and the node knows what their owners allow.
+/// Agents of a real node, as opposed to those of tests. `host` runs them, and `requests` asks the
+/// event loop what their owners allow.
 #[derive(Clone, Debug)]
 pub(crate) struct HostedAgents {
     pub(crate) host: Host,

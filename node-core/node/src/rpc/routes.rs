@@ -1,4 +1,4 @@
-//! Routing table, read by callers on all threads and written by the driver.
+//! Routing table, read by callers on all threads and written by the node's event loop.
 //!
 //! A route names the node and the epoch of an agent's running instance. The table also knows which
 //! members are *overdue*, that is, late with their heartbeats but not yet down. Requests to a
@@ -37,8 +37,8 @@ impl Routes {
         self.agents.shard_for(name).read().get(name).copied()
     }
 
-    /// Returns the route for requests to the service `name`, which may lead to its spare. Messages
-    /// never go to a spare.
+    /// Returns the route that the gateway uses for the service `name`, which may lead to its spare.
+    /// RPC calls use [`Self::get`] instead, and never go to a spare.
     pub(crate) fn serving(&self, name: &Name) -> Option<Route> {
         let regular_route = self.get(name);
         self.detours.read().route(name, regular_route)
@@ -49,7 +49,7 @@ impl Routes {
         self.get(name) == Some(route) || self.detours.read().spares.get(name) == Some(&route)
     }
 
-    /// Returns `true` if the heartbeats of a present member are overdue.
+    /// Returns `true` if a member still counts as up, but is late with its heartbeats.
     pub(crate) fn is_overdue(&self, node: NodeId) -> bool {
         self.detours.read().overdue.contains(&node)
     }

@@ -1,4 +1,4 @@
-//! Keys of the clients of this node, such as assistants, each bound to a scope.
+//! Access keys for this node's clients, such as AI assistants. A key's *scope* says what it allows.
 //!
 //! A client gets its secret once, when the key is created, and presents it with each request. The
 //! file holds only the digests of the secrets. A damaged file admits no client, and is never
@@ -29,7 +29,7 @@ pub(crate) trait KeyScope: Clone + PartialEq + Serialize + DeserializeOwned {
 /// Keys of this node; cheap to clone. The methods that return a result block on the disk.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyFile<S> {
-    /// Path of the file; the lock orders the changes.
+    /// Path of the file. The lock is held during each update, so that updates cannot interleave.
     file: Arc<Mutex<PathBuf>>,
     /// Keys as of the last read or write of the file, so that a lookup needs no disk access.
     valid: Arc<watch::Sender<Vec<ClientKey<S>>>>,
@@ -155,7 +155,7 @@ impl<S: KeyScope> KeyFile<S> {
         let stored = match read_keys::<S>(&path) {
             Ok(stored) => stored,
             Err(error) => {
-                // Keys that cannot be revoked must not stay valid.
+                // Without a readable file no key can be revoked, so stop accepting all of them.
                 self.valid.send_replace(Vec::new());
                 return Err(KeyFileError::Unreadable {
                     path: path.to_path_buf(),

@@ -1,9 +1,9 @@
 //! Gateway: connections to the ports of agents, under one address on every member.
 //!
 //! `http://NAME.localhost:PORT`, at the port of the panel, reaches the first HTTP port of the agent
-//! `NAME` wherever the agent runs. A TCP port of an agent is reached at its own number. For
-//! programs, [`TcpListeners`] listen there on every node except the agent's, where the agent itself
-//! listens; for containers, they listen on every node.
+//! `NAME` wherever the agent runs. An agent's TCP port is reached at its own number, where
+//! [`TcpListeners`] relay it. They listen on the container networks of every node, and on loopback
+//! of every node except the agent's, where the agent itself listens.
 //!
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
@@ -11,7 +11,7 @@
 //! - [`spare_routing`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`tls`] does the same with HTTPS.
-//! - [`stack_ports`] leaves ports to the containers of this computer.
+//! - [`stack_ports`] gives up a port when a local container needs it.
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
 //! - [`models`] selects the agent by the model that a request names.
@@ -28,11 +28,12 @@
 //!   (RFC 9110, section 9.2.1) and has no body, or if it is a request to a model.
 //! - **G2 Streamed.** Only the body of a request to a model is buffered. A slow reader slows down
 //!   its own connection, and no other.
-//! - **G3 Apart.** A page reaches only its own agent, and agents that list its origin. No agent's
-//!   page reaches the control interface, which has another origin.
+//! - **G3 Apart.** A web page reaches only the agent that served it, and agents that list its
+//!   origin. No agent's page reaches the control interface, which has another origin.
 //! - **G4 Within the machine.** Containers reach only agents. The local network reaches only the
 //!   agents that a person opened to it, and with a key the models.
-//! - **G5 Use alone.** A model server gets only requests that use its models, at every address.
+//! - **G5 Use alone.** A model server gets only requests that use its models, and none that manage
+//!   them, whichever address the client uses.
 
 mod audience;
 mod browser;
@@ -124,8 +125,9 @@ pub(crate) struct Gateway {
     connections: Connections,
     blocked_ports: BlockedPorts,
     container_ports: ContainerPorts,
+    /// Addresses of agents, and the rules that admit devices on the local network.
     entrance: EntranceTable,
-    /// Port of the pages of agents on this node, once the HTTP endpoint is open.
+    /// The `PORT` in `http://NAME.localhost:PORT`; set once this node's HTTP endpoint is open.
     endpoint_port: Arc<OnceLock<u16>>,
     meters: TrafficMeters,
     traces: Traces,
@@ -163,6 +165,7 @@ impl AgentPort {
 struct NewConnection {
     tunnel: Tunnel,
     instance: Instance,
+    /// Counts the connection as load on the instance until it is dropped.
     in_flight: InFlight,
 }
 
@@ -256,8 +259,8 @@ impl Gateway {
         let mut ports = self.blocked_ports.list();
         let stacks = &self.entrance.addresses.borrow().stacks;
 
-        // The low ports of a stack do not count. They need root, so only the container engine on
-        // the stack's own computer is expected to open them.
+        // Do not report a stack's privileged ports, such as 80. They need root, so only the
+        // container engine on the stack's own computer is expected to open them.
         ports.retain(|port| {
             let needs_root = port.cause == ErrorKind::PermissionDenied;
             !(needs_root && stacks.contains(&port.agent))
@@ -275,7 +278,7 @@ impl Gateway {
         Self { connections: Connections::new(self.supervisor.clone()), ..self.clone() }
     }
 
-    /// Returns the foreign origins whose pages may use a port of an agent. The list is empty if the
+    /// Returns the other origins whose web pages may use an agent's port. The list is empty if the
     /// node has stopped.
     async fn origins(&self, agent: &Name, port: AgentPort) -> Vec<String> {
         let agent = agent.clone();
@@ -305,6 +308,7 @@ impl Gateway {
             for instance in self.unreserved_instances(agent, port).await? {
                 let route = instance.route;
                 let in_flight = self.connections.begin(&instance.name);
+                // Give up on this instance if its node falls silent while another one can answer.
                 let opened = tokio::select! {
                     biased;
                     opened = self.open(&instance.name, port, route) => opened,
@@ -339,8 +343,10 @@ impl Gateway {
         }
     }
 
-    /// Returns the running instances of an agent: itself or its spare, or its replicas. The least
-    /// busy replica comes first, and those on overdue members last.
+    /// Returns an agent's running instances, best first.
+    ///
+    /// An agent without replicas has one: itself, or the spare that stands in for it. Replicas are
+    /// sorted by load, except that those on members with late heartbeats come last.
     fn instances(&self, agent: &Name) -> Vec<Instance> {
         let routes = self.rpc.routes();
         if let Some(route) = routes.serving(agent) {

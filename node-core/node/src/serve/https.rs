@@ -1,11 +1,13 @@
 //! HTTPS for the devices of a home network: agents, and the panel of this computer.
 //!
-//! A node shows a certificate that a person has added, or else a certificate that an admin has
-//! issued under the authority of the cluster. The port is open only while the cluster has either.
+//! A node presents a certificate that a user has added, or else one that an admin node has issued
+//! with the cluster's own certificate *authority*. The port is open only while the cluster has an
+//! added certificate or an authority.
 //!
 //! # Invariants
 //!
-//! - **T1 Admins sign.** The key of the authority reaches only admins, each recorded beforehand.
+//! - **T1 Admins sign.** Only admins get the authority's private key, and each is recorded as a
+//!   holder of the key before it gets it.
 //! - **T2 Constrained.** The authority is valid only for its domains, and for no IP address.
 //! - **T3 Own panel.** A certificate for the panel of a member is issued to that member alone.
 //!
@@ -52,7 +54,8 @@ pub(crate) struct Https {
     files: TlsFiles,
     devices: Devices,
     certificates: watch::Sender<Certificates>,
-    /// The lock also keeps a renewal from deleting the key of an authority that is being created.
+    /// State between renewals. The lock is also held while an authority is being created, because a
+    /// renewal would otherwise delete its key as unused.
     renewal: Arc<tokio::sync::Mutex<RenewalState>>,
     /// Reason why the port is not open.
     port_fault: Arc<Mutex<Option<String>>>,
@@ -99,7 +102,7 @@ impl Https {
         self.certificates.borrow().clone()
     }
 
-    /// Returns the faults that need a person, as sentences.
+    /// Returns the problems that the user has to fix, as sentences.
     pub(crate) fn faults(&self) -> Vec<String> {
         let mut faults = self.certificates.borrow().faults.clone();
         faults.extend(self.port_fault.lock().clone());

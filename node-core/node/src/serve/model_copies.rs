@@ -1,14 +1,15 @@
 //! Copies of models between members: models of Ollama, and GGUF files.
 //!
-//! The receiver keeps a queue of copies, and reads each model from its source through tunnels. The
-//! bytes go straight from the source's file to their final place, and bypass the blob store.
+//! The *source* is the member that has the model, and the *receiver* is the member that gets it.
+//! The receiver keeps a queue of copies, and reads each model through tunnels to its source. The
+//! bytes go straight from the source's file to their destination, and bypass the blob store.
 //!
 //! # Invariants
 //!
 //! - **K1 Verified.** A model gets its name only after all its bytes were checked against hashes.
 //! - **K2 No replacement.** A copy never changes a model or a file that the receiver has.
-//! - **K3 Only models.** A source sends only the files of a shared server's model, and the GGUF
-//!   files that its user has offered to the receiver.
+//! - **K3 Only models.** A source sends two kinds of files and no others: the model files of a
+//!   shared server, and GGUF files that a person has explicitly offered to the receiver.
 
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzz;
@@ -39,7 +40,7 @@ pub(crate) use self::{
 };
 use crate::{base::Base, rpc::NodeRpc};
 
-/// Serves the models of this node, and continues the copies that its data folder records.
+/// Lets other members read this node's models, and resumes any copies left from the last run.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc, data_dir: &Path) -> CopyQueue {
     let queue = CopyQueue::open(data_dir.join("model-copies.json"), data_dir.join("models"));
 

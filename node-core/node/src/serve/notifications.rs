@@ -34,7 +34,8 @@ pub(crate) use message::OutgoingMessage;
 /// Interval between checks, and therefore between two messages to a receiver. Nodes take their
 /// measurements at the same interval.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Time for the Raft leader to confirm the open questions; messages about problems wait as long.
+/// Time for the Raft leader to confirm which questions are open. It is short, because messages
+/// about problems are held up meanwhile.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Starts the delivery of notifications.
@@ -67,7 +68,8 @@ async fn run(base: Base, rpc: NodeRpc, values: watch::Receiver<Arc<Values>>) {
             base.requests.read(move |node| due_messages(node, &questions, &panels)).await;
 
         for (message, notification) in messages.unwrap_or_default() {
-            // A notification stays due until the node learns the outcome of its attempt.
+            // A notification stays due until its attempt has finished. Without this check, a slow
+            // delivery would be started again on every tick.
             if !started.contains(&notification) {
                 started.insert(&notification);
                 attempts.spawn(attempt(base.clone(), Arc::clone(&values), notification, message));
@@ -76,7 +78,7 @@ async fn run(base: Base, rpc: NodeRpc, values: watch::Receiver<Arc<Values>>) {
     }
 }
 
-/// Latest [`Notification::sequence`] of each receiver for which an attempt was started.
+/// For each receiver, the [`Notification::sequence`] of the last attempt that was started.
 #[derive(Debug, Default)]
 struct StartedAttempts(BTreeMap<ReceiverId, u64>);
 
@@ -169,7 +171,8 @@ async fn attempt(
     let error = result.err().map(|error| error.to_string());
     tracing::debug!(to = target.redacted(), id = message.id, ?error, "notification attempted");
 
-    // A closed queue means that the node has stopped; the next sender then repeats the message.
+    // Sending fails only if the node has stopped. The outcome is then lost, and the next node to
+    // take over the notifications sends the message again.
     let outcome = DeliveryOutcome { notification, error };
     let _ = base.inputs.send(Input::Notified(Box::new(outcome))).await;
 }

@@ -16,8 +16,8 @@ use crate::base::requests::RequestQueue;
 
 /// Returns the reservations that are in force by the clock of this node.
 ///
-/// The local replica is read, so no request waits for the Raft group, and a reservation begins and
-/// ends without a majority.
+/// This reads the node's own copy of the cluster state. Requests therefore never wait for the Raft
+/// group, and reservations begin and end on time even while no majority is reachable.
 pub(crate) fn active_reservations(consensus: &ConsensusHandle) -> Vec<ActiveReservation> {
     let Some(group) = consensus.group() else { return Vec::new() };
 

@@ -1,7 +1,8 @@
 //! Metrics of the whole cluster for Prometheus.
 //!
-//! Each member formats its own page. The node that is scraped merges these pages under the label
-//! `node`, and adds the figures that the cluster has only once.
+//! Prometheus needs to scrape only one node. That node asks every member for its *page* (its own
+//! metrics, as text), and merges the pages, telling them apart by the label `node`. It then adds
+//! the cluster-wide metrics: problems, services and tasks.
 
 use std::{collections::BTreeMap, future::ready, time::Duration};
 
@@ -73,7 +74,7 @@ const SERVICE_GAUGES: [ServiceGauge; 5] = [
     },
 ];
 
-/// Answers the queries of members that are scraped.
+/// Sends this node's metrics to any member that asks for them during a scrape.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc, monitor: Monitor, models: Models) {
     let consensus = base.consensus.clone();
     rpc.register(move |_, ScrapeQuery| {

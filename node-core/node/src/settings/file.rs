@@ -19,7 +19,7 @@ pub(crate) struct StoredSettings {
     pub(super) cluster: Option<ClusterId>,
     /// Last known replicated settings.
     pub(super) replicated: Settings,
-    /// Latest version whose local changes are recorded as events.
+    /// Version up to which the changes made on this node have been recorded as events.
     pub(super) published: u64,
     /// Changes that wait for a majority, oldest first.
     pub(super) pending: Vec<PendingChange>,
@@ -30,7 +30,8 @@ pub(crate) struct StoredSettings {
 pub(crate) struct SettingsFile(PathBuf);
 
 impl SettingsFile {
-    /// Opens the file at `path`, and returns its content. An unreadable file is quarantined.
+    /// Opens the file at `path`, and returns its content. A file that cannot be decoded is renamed
+    /// to `*.damaged`, and the node starts with an empty state.
     ///
     /// # Errors
     ///

@@ -56,8 +56,8 @@ impl PendingChange {
     }
 }
 
-/// Appends a change to the queue, unless the request repeats one that is queued under its key.
-/// Returns the queued change.
+/// Appends a change to the queue, and returns it. If the same request is already queued with the
+/// same idempotency key, returns that earlier change instead.
 ///
 /// # Errors
 ///

@@ -53,7 +53,7 @@ struct FeedProgress {
 }
 
 impl FeedProgress {
-    /// Makes the events of the next page pending.
+    /// Queues the events of a newly read page. Delivery starts at the old read position.
     fn begin(&mut self, page: FollowPage) {
         self.delivered = std::mem::replace(&mut self.position, page.position);
         self.pending = page.events.into();
@@ -182,7 +182,8 @@ impl EventFeed {
                 Err(LocalCallError::Busy | LocalCallError::TimedOut) => {
                     sleep(Self::RETRY_INTERVAL).await;
                 }
-                // The instance is about to end, and the feed with it.
+                // The instance is ending. Wait here until `run` sees that, and ends the feed
+                // without a warning.
                 Err(
                     LocalCallError::Unknown
                     | LocalCallError::StaleEpoch

@@ -1,7 +1,9 @@
 //! Commands that a person runs in a running agent, on any node.
 //!
-//! The node of the person keeps a session, which its clients write and read by commands. A tunnel
-//! leads from there to the node of the agent, which checks the rights of the person.
+//! This is Covey's `docker exec`, and it has two halves. On the person's node, `sessions` holds a
+//! session through which the panel or the command line sends input and polls for output. A tunnel
+//! leads from there to the agent's node, where `service` checks the person's rights and runs the
+//! command.
 //!
 //! # Invariants
 //!
@@ -23,14 +25,15 @@ pub(crate) use self::sessions::ExecSessions;
 pub use self::sessions::InputOutcome;
 use crate::base::{Base, tunnel::TunnelRequest};
 
-/// Interval at which the node of the agent repeats its check of the rights, and at which it sends
-/// an empty message if there is no output. A failure of that message reveals a closed tunnel.
+/// Interval at which the agent's node checks the requester's rights again. While there is no
+/// output, it also sends a keep-alive at this interval, in order to notice a closed tunnel.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Request to run a command in an agent.
 ///
-/// The response is an `Option<String>` with the reason of a refusal. After `None`, the requester
-/// sends `ExecInput`, and receives `Option<ExecOutput>`.
+/// The response is an `Option<String>`: the reason for a refusal, or `None` if the command runs.
+/// The requester then sends `ExecInput`, and receives `Option<ExecOutput>`, where `None` is a
+/// keep-alive.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ExecRequest {
     agent: Name,

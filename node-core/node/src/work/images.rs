@@ -1,8 +1,9 @@
 //! Container images of projects: pinning, fetching, updating and removing them.
 //!
-//! A pin records which exact image a tag stood for, so that every node runs the same image. Only
-//! the node that runs a project talks to the container engine and to registries. The node of the
-//! project's owner writes the specification, and asks the running node by an [`ImageQuery`].
+//! A *project* is an agent made of containers. A *pin* records which exact image a tag stood for,
+//! so that every node runs the same image. The owner's node writes the pins into the project's
+//! specification, but the images are in the container engine of the node that runs the project.
+//! The owner's node therefore asks that node with an [`ImageQuery`].
 
 mod copies;
 mod query;

@@ -1,9 +1,9 @@
 //! Jobs: programs that run once on one node, and their output, which every node can read.
 //!
-//! A job is a task whose queue names the constraints on its node (`covey_cluster_logic::tasks`).
-//! Each queue has a steward, the member that is chosen to assign its jobs. The assigned node takes
-//! the job from the cluster state: [`JobRunner`] starts, ends and reports jobs. [`Jobs`] reads
-//! their output on any node.
+//! A job is a kind of task (`covey_cluster_logic::tasks`). Jobs with the same constraints on where
+//! they may run share a queue. One member, the queue's *steward*, assigns each job to a node by
+//! writing to the cluster state. On that node, [`JobRunner`] sees the assignment, runs the job and
+//! reports its result. [`Jobs`] reads the output from any node.
 //!
 //! # Invariants
 //!
@@ -11,13 +11,13 @@
 //!   It ends a job that is cancelled, or reassigned to another node.
 //! - **J2 Nothing left.** A job counts as ended only once all processes of its group have exited,
 //!   and its files are deleted.
-//! - **J3 At most once.** The program of a job with one attempt begins at most once. A marker is on
-//!   disk from before the program begins until its end is committed, and no job begins while the
-//!   log is replayed.
+//! - **J3 At most once.** A job that allows only one attempt never starts its program twice. A
+//!   marker is written to disk before the program starts, and stays until the result is committed.
+//!   No job starts while the Raft log is replayed, because finished jobs then look open again.
 //! - **J4 Leased.** A scheduled run that may start again on another node is ended when its lease
 //!   expires.
-//! - **J5 Signed.** A job begins only with the signature of a submitter whose programs this node
-//!   runs, and no more often than the signature permits, regardless of the cluster state.
+//! - **J5 Signed.** A job must be signed by a submitter that may run programs on this node. It
+//!   starts no more often than the signature permits, whatever the cluster state says.
 
 mod execution;
 mod inputs;
@@ -65,8 +65,8 @@ pub(crate) fn start(base: &Base, content: Content, folder: PathBuf, cpus: u16) -
         stewardship,
         base.consensus.clone(),
     );
-    // The runner is never restarted, because a new one would not know which programs have begun
-    // (J3).
+    // The runner is never restarted. A new one would not know which programs have already started,
+    // and could start them twice (invariant J3 above).
     base.supervisor.spawn(base.supervisor.critical("job runner", runner.run()));
 
     Ok(jobs)

@@ -18,7 +18,7 @@ use tokio::task::spawn_blocking;
 
 use crate::rpc::{NodeRpc, PeerQuery};
 
-/// Name of the file in the folder of the node.
+/// Name of the file in the node's data folder.
 pub(crate) const FILE: &str = "last-exports.json";
 
 /// Held while the file changes.

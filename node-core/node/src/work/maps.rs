@@ -1,7 +1,8 @@
-//! Maps: one command for each of many inputs, with the files of the caller's computer.
+//! Maps: batches of jobs that run one command for each of many inputs, like GNU parallel.
 //!
-//! One runner (`runner.rs`) drives every map. The *owner* of the map makes the jobs that the runner
-//! requests, and takes their results:
+//! Each map has a *runner* (`runner.rs`), which submits its jobs to the cluster, and an *owner*,
+//! which creates the jobs when the runner asks for them and receives their results. A map or a job
+//! is *open* until it has ended. There are two kinds of owner:
 //!
 //! - The owner of an *attached* map is a connected `covey map`, and the map ends with it.
 //! - The owner of a *recorded* map is this node (`recorded.rs`), so the map continues without a
@@ -130,10 +131,12 @@ pub(crate) struct Maps {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct MapRecord {
     plan: Arc<MapPlan>,
-    /// Lowest number of a job since the map was last started or resumed.
+    /// Lowest job number of the current run. Jobs with lower numbers date from before the map was
+    /// resumed, and are ignored.
     first_job: u64,
     is_cancelled: bool,
-    /// Outcome of each input. A success is recorded after its results are in their folder.
+    /// Outcome of each input; `None` until it has one. A success is recorded only after its files
+    /// have reached the results folder.
     outcomes: Vec<Option<MapItemView>>,
 }
 
@@ -241,7 +244,8 @@ impl Maps {
 
         if let Err(error) = self.save(id).await {
             self.records.lock().remove(&id);
-            // Without the record, this deletes the file, in case it was written after all.
+            // The failed save may have left a file. Saving a record that no longer exists deletes
+            // it.
             let _ = self.save(id).await;
             return Err(error.into());
         }
@@ -282,7 +286,7 @@ impl Maps {
 
             record.first_job = first_job;
             record.is_cancelled = false;
-            // An input without an outcome runs again.
+            // Clear every outcome that is not a success, so that its input runs again.
             for outcome in &mut record.outcomes {
                 outcome.take_if(|outcome| outcome.state != TaskPhase::Done);
             }
@@ -311,7 +315,8 @@ impl Maps {
         self.supervisor.spawn(self.supervisor.supervise("map", run));
     }
 
-    /// Returns the present time as an id, or a later time if that id is taken.
+    /// Returns a new map id: the current time in milliseconds, or the last id plus one if that is
+    /// larger.
     fn new_id(&self) -> u64 {
         let mut last_id = self.last_id.lock();
         *last_id = clock::wall().0.max(*last_id + 1);
@@ -340,7 +345,8 @@ impl Maps {
         self.records.lock().get_mut(&id).map(change)
     }
 
-    /// Removes the oldest ended record above [`MAX_RECORDS`] from memory, and returns its id.
+    /// If there are more than [`MAX_RECORDS`] records, removes the oldest ended one from memory,
+    /// and returns its id.
     fn forget_oldest(&self) -> Option<u64> {
         let mut records = self.records.lock();
         if records.len() <= MAX_RECORDS {
@@ -353,8 +359,8 @@ impl Maps {
         Some(oldest)
     }
 
-    /// Writes a record to its file, or deletes the file of a forgotten record. The sent files are
-    /// kept while the record is open.
+    /// Writes a record to its file, or deletes the file if the record no longer exists. Also
+    /// protects the map's input files from eviction while it is open, and releases them afterwards.
     async fn save(&self, id: u64) -> io::Result<()> {
         let maps = self.clone();
         spawn_blocking(move || maps.save_blocking(id)).await.map_err(io::Error::other)?
@@ -365,6 +371,7 @@ impl Maps {
         let _writing = self.disk.lock();
         let path = self.folder.join(format!("{id}.json"));
         let Some(record) = self.record(id) else {
+            // Passing no plan releases the input files.
             self.keep_files(id, None)?;
             return fs::remove_file(path);
         };
@@ -380,7 +387,8 @@ impl Maps {
         self.keep_files(id, open_plan)
     }
 
-    /// Saves progress. After a failure, a restart repeats some work, and loses no result.
+    /// Saves progress, and only logs a failure. At worst a restart then repeats some work; no
+    /// result is lost.
     async fn save_or_warn(&self, id: u64) {
         if let Err(error) = self.save(id).await {
             tracing::warn!(%error, map = id, "progress of a map cannot be saved");

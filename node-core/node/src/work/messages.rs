@@ -36,7 +36,7 @@ pub struct Messages {
     async_calls: AsyncCalls,
     traces: Traces,
     event_feeds: EventFeeds,
-    /// Owner of the submitted calls.
+    /// Runs the submitted calls in the background.
     tasks: TaskSet,
 }
 
@@ -86,7 +86,7 @@ impl Messages {
         self.me
     }
 
-    /// Returns the agents on this node.
+    /// Returns the host, which runs the agents on this node.
     pub(crate) fn host(&self) -> &Host {
         &self.rpc.agents().host
     }

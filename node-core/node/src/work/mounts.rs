@@ -1,7 +1,8 @@
 //! Check of edited bind mounts, on the computer that has their folders.
 //!
-//! Editing the mounts of a stack can leave a folder with its data behind. Only the computer with
-//! the folders can tell, so `operations::mounts` sends it the query of this module.
+//! If an edit points a stack's mount at another folder, its containers may start without their
+//! data, which is still in the old folder. Only the computer with the folders can tell, so
+//! `operations::mounts` asks it with a `MountsQuery`.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -48,11 +49,12 @@ impl MountsQuery {
     }
 
     /// Describes a folder that the edit would abandon. Returns `None` if there is no such folder,
-    /// or if this node would not run the agent for `editor`.
+    /// or if `editor` is not allowed to run the agent on this node.
     async fn answer(self, requests: RequestQueue, editor: NodeId) -> Option<String> {
         let Self { agent, volumes } = self;
         let old = requests.read(move |node| node.spec_to_check(&agent, editor)).await.ok()??;
 
+        // The check needs only the mounts, so the rest of the edited project stays empty.
         let services = volumes
             .into_iter()
             .map(|(name, volumes)| (name, ProjectService { volumes, ..ProjectService::default() }))

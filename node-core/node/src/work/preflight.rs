@@ -1,7 +1,8 @@
 //! Checks of the programs, folders and images that agents would need on this node.
 //!
-//! The node publishes the requirements that it does not meet, and placement avoids it for those
-//! agents. Before a move, the target is asked to check again.
+//! Each such need is a *requirement*. The node publishes the requirements that it does not meet, so
+//! that agents which need them are placed on other nodes. Before an agent moves, the target node is
+//! asked to check again.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -28,7 +29,8 @@ use crate::{
 /// Interval of the rounds of checks. A person who has installed a program sees the effect soon, and
 /// a round costs a few `stat` calls for each distinct requirement.
 const ROUND_INTERVAL: Duration = Duration::from_secs(5);
-/// Timeout of one check. An engine reports an unreachable registry after the timeouts of DNS.
+/// Timeout of one check. It is this long because the container engine reports an unreachable image
+/// registry only after its DNS lookups have timed out.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause before a check that timed out is repeated. It is long, because a folder on a dead network
 /// share blocks a thread with each check.
@@ -36,8 +38,8 @@ const RETRY_INTERVAL: Duration = Duration::from_mins(30);
 /// Number of concurrent checks, so that all images of a large stack time out together.
 const CONCURRENCY: usize = 16;
 
-/// Query that makes a node check the requirements of an agent again. The response lists the causes
-/// of those that are unmet.
+/// Query that makes a node check an agent's requirements again. The response has a message for
+/// each reason why the agent could not run there, and is empty if all requirements are met.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct PreflightQuery {
     pub(crate) agent: Name,
@@ -73,8 +75,8 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
 
 /// Repeats the checks until the node stops.
 async fn check_in_rounds(base: Base, results: CheckResults) {
-    // Two loops run independently, so that a registry or an engine that does not respond cannot
-    // delay the discovery of a mounted share.
+    // Checks that go through the container engine have their own loop. If the engine or an image
+    // registry hangs, the other loop still notices promptly that a network share has been mounted.
     tokio::join!(
         check_selected(&base, &results, asks_engine),
         check_selected(&base, &results, |requirement| !asks_engine(requirement)),
@@ -111,7 +113,7 @@ async fn check_selected(
     }
 }
 
-/// Passes each change of the unmet requirements to the node.
+/// Tells the node's state machine whenever the set of unmet requirements changes.
 async fn report(base: Base, results: CheckResults) {
     let mut changes = results.unmet.subscribe();
     loop {
@@ -127,7 +129,8 @@ async fn report(base: Base, results: CheckResults) {
     }
 }
 
-/// Checks all requirements of `agent` at once, even if their last results are still valid.
+/// Answers a `PreflightQuery` by checking all requirements of `agent` now, even if their last
+/// results are still valid. Returns `None` if the checks time out or the node is stopping.
 async fn answer(requests: RequestQueue, results: CheckResults, agent: Name) -> Option<Vec<String>> {
     let needed = requests.read(move |node| node.requirements_of(&agent)).await.ok()?;
     timeout(PreflightQuery::TIMEOUT, results.check_all(needed)).await.ok()

@@ -27,7 +27,7 @@ use crate::base::{
 
 /// Timeout for each response to a [`RevocationRequest`], which takes one write to a disk.
 const REVOCATION_TIMEOUT: Duration = Duration::from_secs(5);
-/// Timeout for the transfer of the vote of a dismissed member.
+/// Time that a dismissed member has to pass its Raft vote on to another member.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Timeout for a [`Dismissal`]: the transfer of a vote, and both responses to a revocation.
 const DISMISSAL_TIMEOUT: Duration = Duration::from_secs(15);
@@ -45,8 +45,10 @@ impl TunnelRequest for SnapshotCopy {
     const ROLE: Role = Role::Operator;
 }
 
-/// Request of a member to an admin, to revoke that member. The first response is `true` if the
-/// admin agrees, and the second `true` after the revocation.
+/// Request by which a member asks an admin to revoke the member's own certificate.
+///
+/// The admin responds twice: first whether it agrees, and then whether the revocation succeeded.
+/// The early response is needed because a successful revocation closes the tunnel.
 #[derive(Debug, Serialize, Deserialize)]
 struct RevocationRequest {}
 
@@ -55,8 +57,8 @@ impl TunnelRequest for RevocationRequest {
     const ROLE: Role = Role::Observer;
 }
 
-/// Request of an admin that a member leave the cluster. The member asks that admin for its
-/// revocation, and then retires. It responds only if it stays, with `false`.
+/// Request by which an admin tells a member to leave the cluster. The member sends that admin a
+/// `RevocationRequest`, and then retires. It responds, with `false`, only if it stays after all.
 #[derive(Debug, Serialize, Deserialize)]
 struct Dismissal {}
 
@@ -73,8 +75,9 @@ pub(crate) fn start(base: &Base) {
         serve_copy(me, host.clone(), requests.clone(), copy, tunnel).map(drop)
     });
 
-    // Leaving takes this lock for writing, and revoking another member takes it for reading. Two
-    // admins that dismiss each other therefore cannot both go.
+    // Two admins could dismiss each other at the same time, and both would be gone. To prevent
+    // that, a node takes this lock for writing while it leaves, and for reading while it revokes
+    // another.
     let removal = Arc::new(RwLock::new(()));
     let (requests, lock) = (base.requests.clone(), Arc::clone(&removal));
     base.tunnels.register(move |from, _: RevocationRequest, tunnel| {
@@ -99,7 +102,8 @@ pub(crate) async fn dismiss(net: &Net, member: NodeId) {
         tunnel::read::<bool>(&mut tunnel).await
     };
 
-    // The revocation closes the tunnel, so only the roster shows the outcome.
+    // The result tells us nothing, because a successful revocation also closes the tunnel. The
+    // caller has to look at the list of members to learn the outcome.
     let _ = timeout(DISMISSAL_TIMEOUT, exchange).await;
 }
 
@@ -113,8 +117,8 @@ pub(crate) async fn copy_to(net: &Net, host: &Host, keeper: NodeId, copy: Snapsh
     tunnel::read(&mut tunnel).await.unwrap_or(false)
 }
 
-/// Makes `admin` revoke this node. Unlike a departure, a revocation also invalidates the
-/// certificate on this node's disk. Returns `false` after a refusal.
+/// Asks `admin` to revoke this node. Unlike simply leaving, this also makes the certificate on this
+/// node's disk worthless. Returns `false` if the admin refuses or cannot be reached.
 pub(crate) async fn request_revocation(net: &Net, admin: NodeId) -> bool {
     let Ok(mut tunnel) = tunnel::open(net, admin, &RevocationRequest {}).await else {
         return false;
@@ -169,6 +173,7 @@ async fn serve_revocation(
     from: NodeId,
     mut tunnel: Tunnel,
 ) -> io::Result<()> {
+    // This fails if we are leaving. Otherwise the guard keeps us from leaving until we are done.
     let staying = removal.try_read();
     let is_admin =
         requests.read(move |node| node.role_of(me) == Some(Role::Admin)).await.unwrap_or(false);
@@ -191,8 +196,9 @@ async fn serve_dismissal(
     admin: NodeId,
     mut tunnel: Tunnel,
 ) {
+    // The lock is taken if we are revoking another member, or are already being dismissed.
     if let Ok(_leaving) = removal.try_write() {
-        // The vote is transferred first, because the revocation closes all connections.
+        // Pass on our Raft vote first, because the revocation closes all connections.
         if let Some(group) = consensus.group() {
             group.leave(VOTE_TIMEOUT).await;
         }

@@ -1,4 +1,6 @@
-//! Starts and stops of single services, which members request from the node that runs their stack.
+//! Lets other members start or stop a single service of a stack that runs on this node.
+//!
+//! A stack is a Compose project that runs as one agent, and its services are its containers.
 
 use std::time::Duration;
 
@@ -10,7 +12,7 @@ use crate::{
     rpc::{NodeRpc, PeerQuery},
 };
 
-/// Request for an action on a service. The error of the response states cause and remedy.
+/// Request for an action on a service. An error is a message for the user, with cause and remedy.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ServiceActionQuery {
     pub(crate) stack: Name,

@@ -1,11 +1,12 @@
-//! Hand-overs of stacks between Compose and Covey on this computer: their journal, their progress,
-//! and their end after a failure or a power loss.
+//! Tracks the hand-overs of stacks between Docker Compose and Covey on this computer, and cleans up
+//! after hand-overs that fail or are interrupted.
 //!
 //! A stack is an agent that consists of containers. An *adoption* moves a Compose project under
 //! Covey's control, and a *release* gives it back.
 //!
-//! A journal entry is durable before the first step that it covers. The creation of the agent
-//! commits an adoption, and its removal commits a release; anything short of that is undone.
+//! Both take several steps, so we write a journal entry to disk before taking them. An adoption
+//! commits when the agent is created, and a release commits when the agent is removed. A hand-over
+//! that is interrupted before that point is undone.
 //!
 //! # Not here
 //!

@@ -1,9 +1,10 @@
 //! Steward of tasks: calls the assigned agents, and proposes the results.
 //!
-//! Every node runs a steward for the queues that rendezvous hashing assigns to it. All state is in
-//! the Raft log: an attempt is committed before its call, with one idempotency key per task. A new
-//! steward therefore resumes the same call under the same key. A replaced steward does no harm,
-//! since the log accepts only one result per task.
+//! Each task queue has one *steward*: the live member that rendezvous hashing selects for it. The
+//! steward may fail at any time, so all state is in the Raft log. An attempt is committed before
+//! the agent is called, and each task has one idempotency key. A new steward therefore joins the
+//! call in progress instead of running the task again. If the old steward is still working, it does
+//! no harm, since the log accepts only one result per task.
 //!
 //! # Out of scope
 //!

@@ -1,7 +1,8 @@
 //! Checksum of the whole content of a store, committed with each change.
 //!
-//! fjall verifies its blocks and commits, but a flipped bit in its list of tables may restore an
-//! older vote; only this checksum detects that.
+//! fjall, the storage engine, verifies its own blocks and commits. But a flipped bit in its list of
+//! tables can bring back an older value, such as an earlier vote, and the node might then vote
+//! twice in one term. Only this checksum detects that.
 
 use std::collections::BTreeMap;
 

@@ -32,6 +32,7 @@ pub(super) struct DurableEnd {
 }
 
 impl DurableLog {
+    /// Starts with a log that is on disk up to the index `upto`.
     pub(super) fn new(upto: u64) -> Self {
         let end = Mutex::new(DurableEnd { upto, appended: 0, fault: None });
         Self { end, changed: Notify::new() }

@@ -1,8 +1,9 @@
-//! Header file beside a store: the store's Raft id, and a lower bound of its number of commits.
+//! Header file beside a Raft store, with the store's Raft id and its number of commits (writes).
 //!
-//! Without the header, an emptied store would look new, and a truncated journal would look as if
-//! the process had simply ended earlier. The header is written some seconds after a commit, so only
-//! the loss of the commits of those seconds can go unnoticed.
+//! Some data loss cannot be seen from inside the store: an emptied store looks new, and a truncated
+//! one looks as if the process had simply ended earlier. Comparing it with the header reveals both.
+//! The header is written a few seconds after a commit, so losing just the commits of those last
+//! seconds can still go unnoticed.
 
 use std::{
     fs,
@@ -20,7 +21,7 @@ use tokio::{
 
 use crate::types::RaftId;
 
-/// Delay between a commit and the write of the header, which also covers the commits in between.
+/// Delay from a commit to the next write of the header. All commits in that time share the write.
 const WRITE_DELAY: Duration = Duration::from_secs(5);
 
 /// Expected state of a store.
@@ -71,8 +72,8 @@ impl OpenStoreHeader {
 
     /// Schedules a write of the header after a durable commit.
     pub(super) fn schedule_write(&mut self, header: StoreHeader) {
-        // A scheduled write keeps its time, because steady commits would otherwise put it off
-        // forever.
+        // If a write is scheduled already, we keep its due time. Otherwise a steady stream of
+        // commits would postpone it forever.
         let due_at = match self.next_write {
             Some(scheduled) => scheduled.due_at,
             None => Instant::now() + WRITE_DELAY,

@@ -1,9 +1,12 @@
 //! Distinguishes a journal that a crash cut short from a damaged one.
 //!
-//! fjall, the storage engine of the Raft log, treats both alike and drops the unreadable rest, so
-//! the store runs this check before it opens fjall. Each commit is synced before the next begins,
-//! so a crash can spoil only the last commit. If the end of a commit and the start of another lie
-//! beyond the readable part, acknowledged data is lost.
+//! fjall, the storage engine of the Raft log, silently drops everything after the first unreadable
+//! record in its journal. That is right after a crash, but after damage it would lose entries that
+//! we have acknowledged. So the store runs this check before it opens fjall.
+//!
+//! Each commit (write batch) is synced before the next begins, so a crash can spoil only the last
+//! one. If the unreadable part contains the end of one commit and the start of another, it must be
+//! damage.
 
 use std::{
     ffi::OsStr,
@@ -59,7 +62,8 @@ fn is_file_damaged(path: &Path) -> io::Result<bool> {
     has_later_commit(&mut journal)
 }
 
-/// Returns the end of the last readable commit; `None` if the commit numbers do not grow.
+/// Returns the offset at which the last readable commit ends. Returns `None` if the commits'
+/// sequence numbers are out of order, which means damage.
 fn readable_end(journal: &mut BufReader<File>) -> io::Result<Option<u64>> {
     let mut last_number: Option<u64> = None;
     let mut end = 0;
@@ -80,8 +84,8 @@ fn readable_end(journal: &mut BufReader<File>) -> io::Result<Option<u64>> {
     }
 }
 
-/// Returns the number of the next commit; `None` if the bytes do not form a commit. The checksum is
-/// left for fjall to verify.
+/// Reads the next commit, and returns its sequence number; `None` if the bytes do not form a
+/// commit. The checksum is left for fjall to verify.
 fn read_commit(journal: &mut impl Read) -> io::Result<Option<u64>> {
     let [START] = read_array(journal)? else { return Ok(None) };
     let items = u32::from_le_bytes(read_array(journal)?);

@@ -1,7 +1,8 @@
 //! Delays a purge of the log until the snapshot on disk covers the entries.
 //!
-//! openraft purges the log up to a received snapshot without waiting for the write of the snapshot.
-//! A process that ended in between would find neither the entries nor their effects.
+//! When openraft receives a snapshot, it purges (deletes) the log entries that the snapshot covers,
+//! without waiting for the snapshot to reach the disk. If the process crashed in between, it would
+//! restart with neither the entries nor the snapshot.
 
 use parking_lot::{Mutex, MutexGuard};
 

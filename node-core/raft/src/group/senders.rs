@@ -1,8 +1,8 @@
-//! Authorisation of Raft messages by the role of their sender (G9).
+//! Authorisation of Raft messages by the role of their sender.
 //!
 //! Raft trusts every member, but an *observer* is a member whose role allows it only to read.
 //! Messages are therefore checked here before they reach openraft, so that an observer can neither
-//! change the log nor depose a leader.
+//! change the log nor depose a leader (invariant G9 in the crate docs).
 
 use covey_types::NodeId;
 use openraft::raft::AppendEntriesResponse;
@@ -14,8 +14,8 @@ use crate::{
 };
 
 impl RaftGroup {
-    /// Returns `true` if `sender` may send the request. `to` is the Raft id that the sender expects
-    /// of this node.
+    /// Returns `true` if `sender` may send the request. `to` is the Raft id that the sender
+    /// believes this node to have; `None` if it names none.
     pub(crate) fn accepts_request(
         &self,
         sender: NodeId,
@@ -27,7 +27,8 @@ impl RaftGroup {
             RaftRequest::Install(rpc) => self.may_lead(sender, Some(rpc.vote)),
             RaftRequest::Vote(rpc) => self.may_lead(sender, Some(rpc.vote)),
             RaftRequest::PreVote { .. } | RaftRequest::TimeoutNow => self.may_lead(sender, None),
-            // A member that learns the id of a new store could report that id as its own.
+            // Only possible leaders may ask for our Raft id. An observer that learned the id of a
+            // new member could report it to the leader as its own.
             RaftRequest::Identify if to.is_none() => self.may_lead(sender, None),
             // A proposal needs a role that depends on its content: see `Self::authorise`.
             RaftRequest::Propose(_)
@@ -38,7 +39,8 @@ impl RaftGroup {
         }
     }
 
-    /// Returns `false` for a response by which a member that may not lead would depose this leader.
+    /// Returns `false` if a response must be dropped. A leader steps down when a response reports a
+    /// higher vote, so we accept such a response only from a member that may lead.
     pub(crate) fn accepts_response(&self, sender: NodeId, response: &RaftResponse) -> bool {
         let reports_later_vote = match response {
             RaftResponse::Install(Ok(response)) => {
@@ -51,11 +53,12 @@ impl RaftGroup {
         !reports_later_vote || self.may_lead(sender, None)
     }
 
-    /// Returns `true` if `sender` may act as a leader or a candidate, with `vote` if given.
+    /// Returns `true` if `sender` may act as a leader or a candidate. `vote` is the Raft vote in
+    /// its message; `None` for messages without one.
     ///
-    /// The sender need not be a voter, since this node may lack the entry that made it one. A voter
-    /// that became an observer is accepted only until it has passed on a vote without which the
-    /// other voters have no majority.
+    /// We check the sender's role, not whether it is a voter, because we may not have received the
+    /// entry that made it one. There is one exception: if a voter is demoted to observer and the
+    /// others have no majority without it, it is accepted until it has handed over its vote.
     pub(crate) fn may_lead(&self, sender: NodeId, vote: Option<Vote>) -> bool {
         let stored = self.raft.metrics().borrow().membership_config.clone();
         let members = stored.membership();

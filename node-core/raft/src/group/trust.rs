@@ -1,9 +1,12 @@
-//! Checks the proposals of members: their roles, and reports that the cluster state cannot verify.
+//! Checks that a member is entitled to make a proposal, and that the facts in it are true.
 //!
-//! The cluster state knows only the log, and so cannot tell where an agent runs or which members
-//! are up. The leader therefore compares such claims with its own view before it appends a
-//! proposal. A *steward* is the live member that rendezvous hashing selects to act for a key, such
-//! as a session; only the steward may report on that work.
+//! A proposal may rely on facts such as "agent A runs on my node". The cluster state cannot verify
+//! these, because it knows only the log. So the leader compares them with what it knows from gossip
+//! before it appends the proposal.
+//!
+//! Some work, such as a session in which agents are called round by round, is driven by one member,
+//! its *steward*. The steward is chosen among the live members by rendezvous hashing of the work's
+//! *key*, and only the steward may report results.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -18,11 +21,11 @@ use tokio::time::Instant;
 use super::{RaftGroup, voters::MembershipSnapshot};
 use crate::error::ProposeError;
 
-/// Time for which the reports of a former steward are still accepted. A steward learns of its
-/// successor with a delay, and may have responses in transit.
+/// Time for which a former steward's reports are still accepted. It takes a while to learn that it
+/// was replaced, and its last reports may still be on their way.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// Recent memberships. A membership determines the stewards of its time.
+/// Memberships of the last `GRACE_PERIOD`, from which we can work out the former stewards.
 #[derive(Debug, Default)]
 pub(crate) struct StewardHistory(Mutex<Vec<RecentMembership>>);
 
@@ -57,9 +60,9 @@ impl StewardHistory {
     }
 }
 
-/// Data of a session against which the responses of one round are checked.
+/// Facts about a session that are needed to check the responses of one round.
 struct SessionRound {
-    /// Key of the round's calls, which the responses attest.
+    /// Idempotency key of the round's calls. A response's signature covers this key.
     call_key: String,
     participants: Vec<Participant>,
     /// Participants that are language models.
@@ -91,9 +94,10 @@ impl RaftGroup {
         if is_authorised { Ok(()) } else { Err(ProposeError::Forbidden) }
     }
 
-    /// As the leader, compares the assertions of a request with the data of this node: the nodes
-    /// and owners of the agents, and the steward of the reported work.
+    /// As the leader, checks a proposal against what this node knows: whether the proposer is the
+    /// steward of the work that it reports, and where the named agents run and who owns them.
     pub(crate) async fn check_reporter(&self, entry: &ProposalEntry) -> Result<(), ProposeError> {
+        // There are no keys unless the proposal is a steward's report.
         let keys = self.state.read(|state| entry.proposal.steward_keys(entry.actor, state));
         let is_steward = keys.is_empty()
             || self.stewards.is_recent_steward(
@@ -114,8 +118,9 @@ impl RaftGroup {
             return Ok(());
         }
 
-        // This node's data may only be lagging. `NoLeader` makes an ordinary member retry the
-        // request. A steward gets `Forbidden`, and checks its work again by itself.
+        // The proposer may be right, and our own gossip just behind. So an ordinary member gets
+        // `NoLeader`, which makes it retry. A steward gets `Forbidden`, because it goes over its
+        // work again anyway.
         Err(if keys.is_empty() { ProposeError::NoLeader } else { ProposeError::Forbidden })
     }
 
@@ -153,7 +158,8 @@ impl RaftGroup {
         responses.iter().all(|response| self.is_response_valid(response, entry.actor, &round))
     }
 
-    /// Returns `true` unless `reporter` forwards an answer that the agent's node has not attested.
+    /// Returns `false` if the steward `reporter` could have forged this answer. The answer must
+    /// come from the agent's node, and be signed by it unless that node is the reporter itself.
     fn is_response_valid(
         &self,
         response: &ParticipantResponse,
@@ -162,13 +168,13 @@ impl RaftGroup {
     ) -> bool {
         let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else { return true };
 
-        // A model server signs no response, so the report of the steward counts.
+        // Model servers do not sign their responses, so we have to trust the steward.
         if round.models.contains(&response.agent) {
             return true;
         }
 
-        // A participant may have stopped or moved since its response, so the instance that the
-        // session has recorded counts too.
+        // The agent may have stopped or moved since it answered. So besides its current node, we
+        // accept the instance that the session has recorded for it.
         let instance = Some(AgentInstance { node, epoch });
         let ran_on_node = self.is_hosted_on(&response.agent, node)
             || round.participants.iter().any(|participant| {

@@ -27,9 +27,9 @@ use crate::{
     },
 };
 
-/// Reason for the refusal of a command in an agent without a running process.
+/// Error text for a command that is sent to an agent without a running process.
 const NO_PROCESS: &str = "the agent has no running program or container";
-/// Exit status of shells for a program that cannot be started.
+/// Exit status that shells report for a program that they cannot start.
 const CANNOT_RUN: u8 = 127;
 
 impl Host {
@@ -121,7 +121,7 @@ struct ProgramExec {
 }
 
 impl ProgramExec {
-    /// Runs the command until its end, the end of the instance, or the end of its reader.
+    /// Runs the command until it exits, the instance ends, or the caller stops reading the output.
     async fn run(self, programs: &RuntimeResources) -> Result<ExecOutput, ProgramStartError> {
         let Self { agent, environment, mut current_environment, command, input, output } = self;
         let InstanceRuntime::Process(mailbox) = &agent.runtime else {
@@ -139,7 +139,8 @@ impl ProgramExec {
         };
 
         let status = process.kill(programs).await;
-        // A slow reader of the remaining output must not delay the end of the instance.
+        // The instance waits for this receiver before it ends. Drop it now, so that a caller who
+        // reads the remaining output slowly does not hold up the instance.
         drop(current_environment);
         tokio::select! {
             () = process.drain() => {}

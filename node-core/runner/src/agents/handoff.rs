@@ -35,6 +35,7 @@ enum MergeOfferResult {
 }
 
 impl MergeOfferResult {
+    /// Waits until the agent has merged the state, or returns the reason why it has not.
     async fn wait_for_result(self) -> Result<(), String> {
         let pending_merge = match self {
             Self::Ignored => return Err("this kind of agent cannot merge states".to_owned()),
@@ -92,15 +93,18 @@ pub(super) async fn suspend(host: Arc<HostInner>, agent: Arc<RunningAgent>) {
     }
 }
 
-/// Offers an instance the state of a duplicate that lost the agent's name to it. The offer is
-/// delivered like a call, so the next exported state contains the merge unless a suspension held
-/// the offer back.
+/// Asks an instance to merge the state of a duplicate: a second instance of the same agent, which
+/// had to give way to this one.
+///
+/// The offer is delivered like a call, so the next exported state includes the merge. The exception
+/// is a suspended instance, which holds the offer back like any other call.
 pub(super) async fn merge(agent: Arc<RunningAgent>, state: AgentState) {
     let instance = &agent.instance;
     let Some(handoff) = &instance.handoff else { return };
     let deadline = Instant::now() + Duration::from_millis(instance.limits.handle_ms);
 
-    // If the agent is suspended between the admission and the delivery, the offer waits again.
+    // `admit` waits until the agent accepts calls. The agent may be suspended again before the
+    // offer is delivered, in which case the loop goes back to waiting.
     let result = loop {
         if let Err(error) = handoff.admit(deadline).await {
             break Err(error.to_string());
@@ -124,6 +128,8 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
         return instance.stop(grace);
     }
 
+    // The export and the stop share the grace period. If the export times out, is interrupted or
+    // fails, the instance stops without it.
     let deadline = Instant::now() + grace;
     if let Some(handoff) = &instance.handoff
         && handoff.is_open()
@@ -145,6 +151,7 @@ pub(super) async fn run_handoff(host: Arc<HostInner>, agent: Arc<RunningAgent>) 
     }
 }
 
+/// Does the work of `run_handoff`, which cancels it when the instance ends.
 async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
     let instance = &agent.instance;
     let Some(handoff) = &instance.handoff else { return };
@@ -157,7 +164,8 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
     handoff.ready().await;
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
 
-    // The node answers `Warm` with the state to begin with, if there is one.
+    // `Warm` tells the node that the instance is ready for its state. The node then supplies
+    // the state to begin with, if there is one.
     if let Some(state) = handoff.wait_for_state().await
         && let Err(error) = agent.restore(&state).await
     {
@@ -165,6 +173,7 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
         return instance.kill(ExitReason::NotStarted { error });
     }
 
+    // With its state restored, the instance may accept calls.
     if !handoff.open() {
         return;
     }
@@ -188,8 +197,8 @@ async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &Ha
         }
 
         match agent.snapshot().await {
-            // The agent was suspended meanwhile. The export of the suspension or of the stop
-            // supersedes this checkpoint.
+            // The agent was suspended or stopped meanwhile. Both export a newer state, so this
+            // checkpoint is obsolete.
             Ok(_) if !handoff.is_open() => continue,
             Ok(state) if state.len() <= AgentState::MAX_LEN => {
                 host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
@@ -212,6 +221,7 @@ async fn hold_and_export(
     agent: &RunningAgent,
     handoff: &HandOffState,
 ) -> Option<Result<AgentState, String>> {
+    // The generation identifies this suspension, so that its export is not taken for a later one's.
     let Some(generation) = handoff.hold() else {
         return Some(Err("the agent accepts no calls".to_owned()));
     };

@@ -11,7 +11,7 @@ use super::Host;
 use crate::leftovers::{Leftover, LeftoverOrigin, Leftovers};
 
 impl Host {
-    /// Returns the place at which working folders are set aside.
+    /// Returns the store in which former working folders are set aside.
     #[must_use]
     pub fn leftovers(&self) -> &Leftovers {
         &self.inner.programs.leftovers
@@ -31,7 +31,8 @@ impl Host {
         leftovers
     }
 
-    /// Turns the excluded files of an agent into a leftover, until its next start here. Blocks.
+    /// Moves the files that an agent's snapshots exclude into a stash. They stay there until the
+    /// agent next starts on this node. Blocks.
     ///
     /// # Errors
     ///
@@ -60,6 +61,7 @@ impl Host {
         };
         self.inner.programs.folders.remove_stash(&name, &leftover.path)?;
 
+        // A stash belongs to the agent's data, so the node is told about the change.
         let host = Arc::clone(&self.inner);
         self.inner.tasks.spawn(async move { host.report_data(&name, DataOutcome::Done).await });
         Ok(())

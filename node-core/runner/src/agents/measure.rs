@@ -84,7 +84,7 @@ impl Host {
         self.table.latest(name).map(|agent| agent.instance.meter.methods.all()).unwrap_or_default()
     }
 
-    /// Returns the health of each instance of a project on this node that is past its preparation.
+    /// Returns the health of the stacks on this node, except those that are still being prepared.
     #[must_use]
     pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
         let mut projects = Vec::new();
@@ -98,7 +98,7 @@ impl Host {
         projects
     }
 
-    /// Returns the status of each service of a project on this node; empty until its containers
+    /// Returns the status of each service of a stack on this node; empty until its containers
     /// exist, and for other agents.
     #[must_use]
     pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {

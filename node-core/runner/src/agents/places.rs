@@ -1,10 +1,11 @@
-//! Data that stays where it is on this computer, and files that the node's user cannot read.
+//! Access to the files that a stack keeps outside the node's own folder.
 //!
 //! A *place* is a bind mount or a volume outside the node's own folder in which a stack keeps data.
-//! A *grant* is the permission to use a place. A new grant is only an *offer*, until a start of the
-//! stack adopts it.
+//! A *grant* is the permission to use a place. A new grant is only an *offer*, which can still be
+//! withdrawn. The stack *adopts* the offer when it next starts with that mount.
 //!
-//! These methods have the rights of the container engine, so the caller must authorize the request.
+//! Containers often write files that the node's user cannot read. These methods reach such files
+//! with the rights of the container engine, so the caller must authorize the request.
 
 use std::{collections::BTreeMap, io, path::Path, sync::Arc};
 
@@ -29,14 +30,15 @@ impl Host {
     ///
     /// # Errors
     ///
-    /// A mount cannot be data, or an earlier place or its disk is missing. Nothing is granted.
+    /// A mount is unsuitable for data, or a place that was granted earlier is missing, or its disk
+    /// is. Nothing is granted then.
     pub async fn grant(&self, name: &Name, project: &Project) -> io::Result<()> {
         let volumes = volume_folders(project).await?;
         let (name, project) = (name.clone(), project.clone());
         self.inner.on_disk(move |folders| folders.grant(&name, &project, &volumes)).await
     }
 
-    /// Returns the sources of `project` for which [`Self::grant`] would permit more than now.
+    /// Returns the mount sources in `project` that still need a [`Self::grant`], and why they do.
     ///
     /// # Errors
     ///
@@ -56,7 +58,8 @@ impl Host {
         self.inner.on_disk(|folders| Ok(folders.agents_with_offers())).await.unwrap_or_default()
     }
 
-    /// Limits the grants that no start has adopted to the data `set`, and to the use in `project`.
+    /// Ties the stack's offers to the data set `set`, and withdraws any offered access that
+    /// `project` does not use.
     ///
     /// # Errors
     ///
@@ -71,7 +74,8 @@ impl Host {
         self.inner.on_disk(move |folders| folders.narrow_offers(&name, set, &project)).await
     }
 
-    /// Checks that the bind mounts of `project` have the stack's data, or get it at its start.
+    /// Checks that the stack's data is in the bind mounts of `project`, or will be written there
+    /// when the stack starts.
     ///
     /// # Errors
     ///
@@ -81,8 +85,10 @@ impl Host {
         self.inner.on_disk(move |folders| folders.check_in_place(&name, &project)).await
     }
 
-    /// Prepares an update to `project` after a person has moved or deleted a folder that only the
-    /// former version mounts. No update begins while snapshots fail for lack of that folder.
+    /// Forgets the places that a person has moved or deleted, if `project` no longer mounts them.
+    ///
+    /// Snapshots fail while a place is missing, and no update begins while snapshots fail. Without
+    /// this step, the stack could never be updated to `project`.
     ///
     /// # Errors
     ///
@@ -137,7 +143,8 @@ impl Host {
         all_grants
     }
 
-    /// Stores the files of new grants while they are in use, to shorten the first snapshot.
+    /// Copies the files in newly granted places to the store while they are still in use. The first
+    /// snapshot is then faster, because it only has to store what has changed since.
     ///
     /// # Errors
     ///
@@ -155,6 +162,7 @@ impl Host {
     /// The places may lack data of the stack. No file is lost.
     pub async fn write_back(&self, name: &Name) -> io::Result<()> {
         let host = &self.inner;
+        // Prefer the newest snapshot in the cluster, and fall back on that of this node's folder.
         let newest = host.programs.agent_api.newest_data(name.clone()).await;
         let Some(start) = newest.or_else(|| self.catalog(name).successor_start()) else {
             // The lack of a snapshot matters only if there is a place to write to.
@@ -199,8 +207,8 @@ impl Host {
         self.inner.on_disk(move |folders| folders.read_path(&path)).await
     }
 
-    /// Checks that no link of a snapshot, a container or another user redirects a write to `path`,
-    /// which is a file of the stack in `folder`.
+    /// Checks that it is safe to write to `path`, a file of the stack in `folder`. A snapshot, a
+    /// container or another user could have planted a symbolic link that redirects the write.
     ///
     /// # Errors
     ///
@@ -210,7 +218,7 @@ impl Host {
         self.inner.on_disk(move |folders| folders.writable_path(&folder, &path).map(drop)).await
     }
 
-    /// Checks that Compose would mount the planned folders of `project`.
+    /// Checks that no symbolic link would make Compose mount other folders than `project` names.
     ///
     /// # Errors
     ///

@@ -1,8 +1,9 @@
 //! Operations on stacks and on their individual services.
 //!
 //! A *stack* is an agent that consists of the containers of a compose file. These containers can
-//! outlive their instance, so that a restart of the node does not interrupt them. The node renews a
-//! lease for each stack that may keep running here.
+//! outlive their instance, so that a restart of the node does not interrupt them. Each stack that
+//! may keep running here has a *lease*, which the node keeps renewing. If the lease runs out, the
+//! containers are stopped, because another computer may be about to start the stack.
 
 use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
@@ -49,7 +50,8 @@ impl Host {
         }
     }
 
-    /// Like [`Self::stop_agent`], but leaves the containers of a stack to its next instance.
+    /// Like [`Self::stop_agent`], but leaves a stack's containers running, so that its next
+    /// instance can take them over.
     pub fn detach_agent(&self, name: &Name, epoch: Epoch, grace: Duration) {
         if let InstanceLookup::Found(agent) = self.table.find(name, epoch) {
             agent.instance.detach();
@@ -101,7 +103,8 @@ impl Host {
         }
     }
 
-    /// Takes the last snapshot of a folder that `holder` left open, once its containers have ended.
+    /// Takes the final snapshot of a data folder, after a run on `holder` has ended without one.
+    /// Containers that still run from then are stopped first, because they may write to the folder.
     pub(super) async fn close_folder(
         &self,
         name: &Name,
@@ -114,6 +117,7 @@ impl Host {
                 return Ok(DataOutcome::Done);
             }
 
+            // Another task is busy with the containers, so wait and look again.
             let Ok(_lock) = stacks.lock_of(name).try_lock_owned() else {
                 sleep(POLL_INTERVAL).await;
                 continue;

@@ -54,7 +54,8 @@ impl LogFiles {
     /// Maximum total length of all segments, in bytes. This holds the full logs of a hundred
     /// agents.
     pub(super) const MAX_LEN: u64 = 256 << 20;
-    /// Free space in bytes that logs leave to the database and the Raft store.
+    /// With fewer free bytes than this, no logs are written, so that the database and the Raft
+    /// store can use the remaining space.
     const RESERVE: u64 = 4 * volume::MIN_FREE_BYTES;
     /// Retention of a removed agent's log, long enough to investigate its end.
     const RETENTION: Duration = Duration::from_hours(24);
@@ -170,7 +171,8 @@ impl LogFiles {
         entries.flatten().filter_map(|entry| LogSegment::parse(entry.path())).collect()
     }
 
-    /// Returns the path of a segment. Names contain neither `+` nor `@`.
+    /// Returns the path of a segment, such as `NAME@NODE.log`. Agent names contain neither `+` nor
+    /// `@`, so the file name can be parsed again.
     fn path(&self, name: &Name, node: NodeId, extension: &str) -> PathBuf {
         let name = name.as_str().replace('/', "+");
         self.folder.join(format!("{name}@{node}.{extension}"))

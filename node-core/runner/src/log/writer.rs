@@ -41,8 +41,8 @@ enum WriterOrder {
 }
 
 impl LogWriter {
-    /// Capacity in lines, for a burst during one write. It takes 1 MiB with typical lines, and 16
-    /// MiB with the longest.
+    /// Capacity of the queue in lines, enough for a burst of output while the thread waits for the
+    /// disk. A full queue takes 1 MiB with typical lines, and 16 MiB with the longest.
     const CAPACITY: usize = 4_096;
     /// Maximum number of lines per batch, which keeps a batch small compared with a segment.
     const MAX_BATCH_LINES: usize = 256;

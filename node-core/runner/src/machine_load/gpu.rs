@@ -17,7 +17,7 @@ use covey_types::node_summary::GpuReading;
 
 use super::{mib, sysfs};
 
-/// Pause after the reading of an idle card that can suspend. Drivers suspend within 20 s.
+/// How long an idle card is left unread, so that it can suspend. Drivers do that within 20 s.
 const IDLE_PAUSE: Duration = Duration::from_secs(30);
 /// Product names of AMD cards, installed with `libdrm`.
 const AMD_NAMES: &str = "/usr/share/libdrm/amdgpu.ids";
@@ -70,6 +70,7 @@ impl Gpus {
         Self::find(root, nvidia_smi, &amd_names)
     }
 
+    /// Lists the NVIDIA and AMD cards. `amd_names` is the content of the file `AMD_NAMES`.
     fn find(root: &Path, nvidia_smi: Option<PathBuf>, amd_names: &str) -> Self {
         let mut sources = Vec::new();
 

@@ -114,6 +114,7 @@ pub(crate) fn usage_of(process: i32) -> Option<ProcessUsage> {
         + usage.ri_child_user_time
         + usage.ri_child_system_time;
 
+    // Dividing a `Duration` rather than an integer keeps the fraction of a second.
     let cpu = TICKS_PER_SECOND.and_then(|rate| Duration::from_secs(ticks).checked_div(rate));
     Some(ProcessUsage { kib: usage.ri_resident_size >> 10, cpu })
 }

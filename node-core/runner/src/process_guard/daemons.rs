@@ -20,7 +20,8 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval of the checks that they have ended, each of which reads a file of every process.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Kills all processes that the leaders of `groups` have started as programs of the process `node`.
+/// Kills all descendants of the given programs. A program's id in `groups` is both its process id
+/// and its group id, and `node` is the process id of the node that started it.
 pub(super) fn kill_daemons(node: u32, groups: &[i32]) {
     let marks: Vec<u64> = groups.iter().map(|group| mark_of(node, group.unsigned_abs())).collect();
     if !marks.is_empty() {
@@ -28,8 +29,8 @@ pub(super) fn kill_daemons(node: u32, groups: &[i32]) {
     }
 }
 
-/// Kills the processes of a dead node that work below `folder`, or have a file open there. They are
-/// left if the guard was killed together with its node.
+/// Kills the processes that a dead node has left behind, if their working folder or an open file is
+/// below `folder`. Normally the guard kills them, but it may have died together with its node.
 pub(crate) fn kill_orphans_below(folder: &Path) {
     let Ok(folder) = folder.canonicalize() else { return };
 

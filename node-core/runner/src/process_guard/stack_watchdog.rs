@@ -7,8 +7,9 @@
 //! ends or hangs, the watchdog resumes any containers that were paused for a snapshot, and stops
 //! each stack at the end of its lease.
 //!
-//! While its node lives and has decided the leases, a watchdog holds a shared lock on the folder of
-//! the stacks. The watchdog of an earlier node ends when it finds that lock.
+//! A restarted node starts a new watchdog while the old one may still be enforcing the old leases.
+//! Once the node has decided on new leases, the new watchdog takes a shared lock on the stacks'
+//! folder, and holds it while the node lives. The old watchdog exits when it sees that lock.
 
 #[cfg(unix)]
 pub(super) mod process;
@@ -36,6 +37,7 @@ pub(crate) struct WatchedStack {
     pub(crate) containers: Vec<String>,
     /// File that the watchdog creates when it stops the containers.
     pub(crate) marker: PathBuf,
-    /// Time of the stop, and its timeout; `None` if the stack cannot fail over.
+    /// The end of the lease, and the grace period that the containers then get to stop. `None` if
+    /// no other computer can take the stack over, so that it may keep running.
     pub(crate) stop: Option<(Duration, Duration)>,
 }

@@ -94,7 +94,8 @@ impl Builtins {
         restored.map_err(|error| error.to_string())
     }
 
-    /// Handles a method that completes immediately; `None` if the method takes time.
+    /// Handles a method that completes immediately. Returns `None` for `echo`'s `sleep`, which the
+    /// caller must pass to the function `sleep` instead.
     pub(crate) fn handle(
         &self,
         method: &str,
@@ -114,7 +115,7 @@ impl Builtins {
         Some(result)
     }
 
-    /// Runs the instance until an order ends it, and returns the exit reason.
+    /// Runs the instance until it is ordered to stop or is killed, and returns the exit reason.
     pub(crate) async fn run_to_end(
         &self,
         orders: &mut tokio::sync::mpsc::Receiver<TerminateOrder>,
@@ -157,6 +158,8 @@ fn add(counter: &AtomicI64, params: &[u8]) -> Result<Bytes, LocalCallError> {
 
 /// Handles the `sleep` method of `echo`, which responds after the requested time. A sleep beyond
 /// the agent's timeout ends the instance, as with any other agent.
+///
+/// The call occupies `slot` in the mailbox while it sleeps; `None` means that the mailbox is full.
 pub(crate) async fn sleep(
     instance: &Arc<Instance>,
     slot: Option<MailboxSlot>,

@@ -50,8 +50,8 @@ use crate::log::InstanceLog;
 
 /// Number of `SIGKILL` in a container.
 const KILL_SIGNAL: i32 = 9;
-/// Interval at which a container with open output is polled for its exit. Podman 4 misses the exit
-/// of a container that ends at once.
+/// Interval at which the engine is asked whether a container has exited. The end of the output
+/// normally shows that, but Podman 4 keeps the output open if a container exits right away.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Time between two requests to an engine that does not respond, or whose output broke off.
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
@@ -68,7 +68,7 @@ pub(crate) struct InstanceContainer {
     was_engine_down: Arc<AtomicBool>,
 }
 
-/// Returns the name of the network of an instance, with which the names of its containers begin.
+/// Returns the name of an instance's network, which is also the prefix of its containers' names.
 fn instance_prefix(agent: &Name, epoch: Epoch) -> String {
     format!("covey-{}-{}", agent.as_str().replace('/', "."), epoch.0)
 }
@@ -158,8 +158,10 @@ impl InstanceContainer {
         false
     }
 
-    /// Returns the state of the ended container. A server exits with code 0 when its engine shuts
-    /// down, and must not count as finished then.
+    /// Returns the state of the ended container.
+    ///
+    /// An engine that shuts down stops its containers, and a server then exits with code 0. That
+    /// would look as if it had finished its work, so it is reported as terminated instead.
     async fn final_state(&self) -> Result<ContainerState, EngineError> {
         /// Exit code that engines report after `SIGTERM`.
         const TERMINATED: i32 = 143;
@@ -200,6 +202,7 @@ impl InstanceContainer {
             return Some(self.name);
         }
 
+        // Passing no socket tells the guard process that it no longer has to kill this container.
         if let Ok(spawner) = programs.spawner() {
             spawner.guard_container(self.name, None).await;
         }
@@ -215,6 +218,7 @@ fn exit_reason(
 ) -> ExitReason {
     let limit_mib = limits.memory_mib;
     match state {
+        // `MAX_MEMORY_MIB` stands for no limit, which the container cannot have exceeded.
         Ok(state) if state.oom_killed && limit_mib < AgentLimits::MAX_MEMORY_MIB => {
             ExitReason::OverMemory { used_mib: limit_mib, limit_mib }
         }

@@ -13,12 +13,12 @@ use super::stack_table::StackTable;
 
 /// Ended instances, in the order of their removal.
 ///
-/// The starts of an agent with many entries are delayed.
+/// If an agent has many entries here, its next start is delayed, so that the clean-up can catch up.
 #[derive(Debug)]
 pub(crate) struct EndedInstances {
     /// Stacks whose containers have not ended.
     pub(crate) stacks: Arc<StackTable>,
-    /// Set once the instances that earlier processes of this node left are ended and queued.
+    /// Set once the containers left over from earlier runs of this node have been ended and queued.
     pub(crate) swept: OnceCell<()>,
     queue: Mutex<VecDeque<EndedInstance>>,
     /// Wakes the task that waits for the first entry.
@@ -29,11 +29,12 @@ pub(crate) struct EndedInstances {
 #[derive(Clone, Debug)]
 pub(crate) struct EndedInstance {
     pub(crate) agent: Name,
-    /// Epoch of an instance all of whose containers are removed; `None` for a stack.
+    /// If set, all containers of the instance with this epoch are removed. It is `None` for a
+    /// stack, whose containers can outlive an instance.
     pub(crate) epoch: Option<Epoch>,
     /// Ids of further containers to remove.
     pub(crate) containers: Vec<String>,
-    /// Names of the containers that may still run, because their engine was silent.
+    /// Names of the containers that may still be running, because the engine did not answer.
     pub(crate) unconfirmed: Vec<String>,
 }
 
@@ -53,7 +54,8 @@ impl EndedInstances {
         self.pushed.notify_one();
     }
 
-    /// Waits for an instance, which stays queued until [`Self::finish_first`].
+    /// Returns the first entry, and waits if there is none. The entry stays in the queue until
+    /// [`Self::finish_first`] is called.
     pub(crate) async fn first(&self) -> EndedInstance {
         loop {
             let first = self.queue.lock().front().cloned();

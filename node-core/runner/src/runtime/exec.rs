@@ -1,8 +1,9 @@
-//! Commands that people run in an instance: beside its program, or in one of its containers.
+//! Commands that users run in an instance with `covey exec`.
 //!
-//! A command shares the secrets and the data folder of its instance. The commands beside a program
-//! are separate processes, so they are tracked here: they pause with the program for a snapshot,
-//! and end before its last snapshot.
+//! A command shares the instance's secrets and data folder. If the agent consists of containers,
+//! the command runs inside one of them. If it is a plain program, the command runs *beside* it, as
+//! a separate process. Such processes are tracked here, because they have to pause with the program
+//! for a snapshot, and end before its last snapshot.
 
 use std::{io, sync::Arc};
 

@@ -1,7 +1,8 @@
 //! State of a host that all its instances share.
 //!
-//! The task of each instance reaches the logs, the node's event channel and the resources of the
-//! runtimes through `HostInner`.
+//! The *host* is the part of a node that runs agents, and an *instance* is one run of an agent.
+//! Each instance's task uses `HostInner` to reach the logs, the node's event channel, and shared
+//! resources such as data folders.
 
 use std::{
     collections::BTreeMap,
@@ -30,7 +31,7 @@ pub(crate) struct HostInner {
     pub(crate) exits: ExitCounts,
     /// Notified at the end of each instance.
     pub(crate) ended: Notify,
-    /// Network in which the containers of this node reach it; `None` before the first one starts.
+    /// Networks through which this node's containers reach the node.
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
     /// Resources that programs and containers share, such as ports and data folders.
     pub(crate) programs: super::resources::RuntimeResources,

@@ -29,17 +29,18 @@ use super::{
 };
 use crate::{meter::InstanceMeter, node_api::AgentIdentity};
 
-/// One run of an agent, fenced by its epoch.
+/// One run of an agent.
 #[derive(Debug)]
 pub(crate) struct Instance {
     pub(crate) name: Name,
+    /// Number of this run. A later run of the same agent has a higher epoch.
     pub(crate) epoch: Epoch,
     capabilities: Arc<[String]>,
-    /// Fencing token of an exclusive agent.
+    /// Fencing token, if the agent is *exclusive*: it must never run twice at the same time.
     pub(crate) token: Option<u64>,
     pub(crate) limits: AgentLimits,
     pub(crate) meter: InstanceMeter,
-    /// State hand-off; `None` if the specification does not enable hand-offs.
+    /// Passes the agent's state on to its next instance; `None` if the agent keeps no state.
     pub(crate) handoff: Option<HandOffState>,
     pub(crate) kind: AgentKind,
     /// See [`AgentSpec::accepts_no_messages`].
@@ -65,8 +66,8 @@ pub(crate) struct Instance {
     ended: watch::Sender<bool>,
 }
 
-/// Capacity of the queue of orders. A stop and each reason to kill may arrive together, and the
-/// first kill counts.
+/// Capacity of the queue of orders. It has room for a stop and for several kills with different
+/// reasons, which may all arrive at once. Only the first kill has an effect.
 const ORDER_CAPACITY: usize = 8;
 
 impl Instance {
@@ -140,8 +141,10 @@ impl Instance {
         self.project().map(|project| project.health())
     }
 
-    /// Sets the processes or containers of the instance. Must be called with `None` before an ended
-    /// program is reaped, after which its id may be reused.
+    /// Sets the processes or containers of the instance.
+    ///
+    /// Call this with `None` before reaping an ended program. The system may reuse the process id
+    /// afterwards, and [`Self::signal`] would then hit an unrelated process.
     pub(crate) fn set_workload(&self, workload: Option<Workload>) {
         *self.workload.lock() = workload;
     }
@@ -237,6 +240,7 @@ pub(crate) struct MailboxSlot {
 impl Drop for MailboxSlot {
     fn drop(&mut self) {
         let was_last = self.instance.pending_count.fetch_sub(1, Ordering::AcqRel) == 1;
+        // A hand-off waits for the mailbox to run empty before it exports the agent's state.
         if was_last && let Some(handoff) = &self.instance.handoff {
             handoff.idle.notify_waiters();
         }

@@ -35,10 +35,11 @@ impl From<ProgramStartError> for ExitReason {
     }
 }
 
-/// Effect of the program's output on its instance.
+/// Message to an instance's supervisor, from the tasks that watch the program's output and ports.
+/// It is unrelated to Unix signals.
 #[derive(Debug)]
 pub(crate) enum Signal {
-    /// The program answered `initialize`.
+    /// The program has started: it answered `initialize`, or its ports are healthy.
     Ready,
     /// The program cannot continue.
     Failed(ExitReason),
@@ -53,8 +54,8 @@ pub(crate) enum TerminateOrder {
     Kill(ExitReason),
 }
 
-/// Returns the exit reason for an instance that has no process to stop, so that `order` ends it at
-/// once. `None` stands for a closed channel of orders, and counts as a stop.
+/// Returns the exit reason for an instance that receives `order` while it has no process to stop.
+/// `None` means that the channel of orders was closed, which counts as a stop.
 pub(crate) fn ended_by(order: Option<TerminateOrder>) -> ExitReason {
     match order {
         Some(TerminateOrder::Kill(reason)) => reason,

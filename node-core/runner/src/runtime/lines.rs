@@ -22,8 +22,8 @@ pub(crate) struct Lines<R> {
     rest: Bytes,
 }
 
-/// Bytes that are kept from the end of a truncated line. They suffice for an id at the end of a
-/// message.
+/// Bytes that are kept from the end of a truncated line. A JSON-RPC message may have its id there,
+/// and we need the id to tell the right caller that the response was too long.
 const TAIL_LEN: usize = 128;
 
 /// Line without its terminator.

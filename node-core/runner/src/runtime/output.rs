@@ -47,6 +47,7 @@ impl UnfinishedLine {
             }
         }
 
+        // Show the unfinished line already. Later output replaces it in the log.
         if !self.line.is_empty() {
             log.show(self.stream, self.text());
         }

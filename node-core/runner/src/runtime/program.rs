@@ -1,5 +1,7 @@
-//! Agents that are programs: JSON-RPC 2.0 over standard input and output, one message per line, or
-//! any program whose output is a log.
+//! Agents that are programs.
+//!
+//! A program either speaks JSON-RPC 2.0 over its standard input and output, one message per line,
+//! or is an ordinary program whose output just goes to the log.
 //!
 //! Each program starts through the [guard](crate::process_guard) in a separate process group and
 //! folder. The first request is `initialize`; after its response the program receives messages, up

@@ -1,8 +1,10 @@
 //! Shared state of all programs and containers of a node.
 //!
 //! `RuntimeResources` exists once per host, and `RunContext` adds the parts of a single instance.
-//! This module also tracks the leases of exclusive agents, at whose end the process guard kills the
-//! program, and runs the task that enforces memory limits.
+//! This module also runs the task that enforces memory limits, and tracks leases.
+//!
+//! An *exclusive* agent must never run twice, so a node may run it only while it holds a *lease*.
+//! If the lease runs out, a helper process, the *guard*, kills the program.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -67,6 +69,7 @@ pub(crate) struct RuntimeResources {
     /// Thread that starts programs. If it could not be created, each start reports the error.
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
+    /// Ended instances whose containers have yet to be removed.
     pub(crate) ended: Arc<EndedInstances>,
     pub(crate) stacks: Arc<StackTable>,
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
@@ -102,7 +105,7 @@ enum GroupOwner {
 }
 
 impl GroupOwner {
-    /// Records the usage of the group, and returns its limit in MiB; `None` after the owner's end.
+    /// Records the group's usage, and returns its limit in MiB; `None` if the instance has ended.
     fn record(&self, usage: usage::GroupUsage) -> Option<u32> {
         match self {
             Self::Instance(instance) => {
@@ -272,8 +275,8 @@ impl RuntimeResources {
         }
     }
 
-    /// Forgets the lease of an exclusive agent. No program of the agent may be running, or start
-    /// before the next grant.
+    /// Forgets the lease of an exclusive agent. The caller makes sure that the agent is not
+    /// running, and does not start until it has a new lease.
     pub(crate) fn drop_lease(&self, name: &Name) {
         self.leases.lock().remove(name);
     }
@@ -288,8 +291,8 @@ impl RuntimeResources {
         Some(leases.get(&instance.name).map_or(Duration::ZERO, |lease| lease.until))
     }
 
-    /// Records the process group of an exclusive agent's program, or its end with `None`. Returns
-    /// the end of the lease, which may have changed meanwhile.
+    /// Records which process group runs under an exclusive agent's lease; `group` is `None` once
+    /// the program has ended. Returns the current end of the lease, or `None` if there is no lease.
     pub(crate) fn set_process_group(
         &self,
         instance: &Instance,
@@ -324,8 +327,9 @@ impl RuntimeResources {
 
 /// Kills instances and jobs that exceed their memory limit; ends with the host.
 async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
-    // Groups that are below their limits only if shared pages count once, each with the earliest
-    // time for the next exact measurement.
+    // The cheap samples below count shared pages once per process, so a group can seem to be over
+    // its limit when it is not. We confirm with an exact but slow measurement. If the group passes,
+    // this map holds the earliest time to measure it again.
     let mut next_measurements: BTreeMap<i32, time::Instant> = BTreeMap::new();
     let mut pace = usage::pace::SamplePace::default();
 
@@ -369,8 +373,8 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
 /// Measures a group exactly, and kills it if it exceeds its limit. Otherwise returns the earliest
 /// time for the next exact measurement.
 ///
-/// `summed_kib`, the sum over the group's processes, counts shared pages repeatedly. It decides
-/// only if the exact measurement fails.
+/// `summed_kib` is the estimate from the cheap sample. It is used only if no exact value is
+/// available.
 async fn kill_if_over_limit(
     group: i32,
     owner: &GroupOwner,

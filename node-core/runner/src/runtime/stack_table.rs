@@ -1,10 +1,11 @@
 //! Stacks whose containers may run on this computer, with or without an instance.
 //!
 //! A *stack* is an agent that consists of containers. These can outlive their instance and even the
-//! node, so the table keeps a record on disk from which a later instance attaches to them.
+//! node, so the table keeps a record on disk. With it, a later instance can *attach* to them: take
+//! them over without a restart.
 //!
 //! A stack has a record from before its first container starts until the engine has confirmed the
-//! end of its last one. Its data folder stays open for that long.
+//! end of its last one. Its data folder counts as in use for all that time.
 
 pub(crate) mod renewals;
 
@@ -52,7 +53,7 @@ pub(crate) struct StackRecord {
     pub(crate) boot: Option<String>,
     /// Socket of the engine.
     pub(crate) socket: PathBuf,
-    /// Beginning of the names of containers and networks, unless Compose names them.
+    /// Prefix for the names of containers and networks that do not keep their Compose names.
     pub(crate) prefix: String,
     /// `true` once all services have been ready.
     pub(crate) has_started: bool,
@@ -63,13 +64,13 @@ pub(crate) struct StackRecord {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct ServiceRecord {
-    /// Id of the container. Its name may pass to a container of Compose.
+    /// Id of the container. Its name would not do, because Compose may reuse that name.
     pub(crate) id: String,
     /// Id of the image.
     pub(crate) image: String,
-    /// Hash of the values of the secrets.
+    /// Hash of the secrets' values, which shows whether they have changed since the start.
     pub(crate) secrets: String,
-    /// Numbers on the computer, by the names of the ports.
+    /// Host port number of each named port.
     pub(crate) ports: BTreeMap<String, u16>,
     /// Paths in the data folder to which the service may write; an empty one is the whole folder.
     pub(crate) data_paths: BTreeSet<String>,
@@ -132,8 +133,10 @@ impl StackTable {
         Arc::clone(locks.entry(name.clone()).or_default())
     }
 
-    /// Sets the record of a stack, or deletes it. If the disk refuses a record, the stack still
-    /// runs, and the next process of the node replaces its containers.
+    /// Sets a stack's record, or deletes it if `record` is `None`.
+    ///
+    /// A failed write is only logged. The stack keeps running, but after a restart of the node its
+    /// containers are replaced instead of taken over.
     pub(crate) async fn set(self: &Arc<Self>, name: &Name, record: Option<Arc<StackRecord>>) {
         match record {
             Some(record) => self.records.lock().insert(name.clone(), record),
@@ -146,7 +149,7 @@ impl StackTable {
             let _writing = table.writing.lock();
             if let Err(error) = table.write(&name) {
                 tracing::warn!(agent = %name, %error, "cannot record the containers of a stack");
-                // No later instance may attach by an outdated record.
+                // Remove the old record, so that no later instance relies on outdated information.
                 let _ = fs::remove_file(table.path(&name).join(RECORD));
             }
         });
@@ -166,7 +169,7 @@ impl StackTable {
         tokio::fs::try_exists(self.path(name).join(MARKER)).await.unwrap_or(false)
     }
 
-    /// Returns the file with the position up to which the output of a service is in the log.
+    /// Returns the file that remembers how much of a service's output has been copied to the log.
     pub(crate) fn cursor_file(&self, name: &Name, service: &str) -> PathBuf {
         self.path(name).join(format!("{service}.cursor"))
     }

@@ -16,11 +16,11 @@ use tokio::time::Instant;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PendingStarts(Arc<AtomicU32>);
 
-/// Timeout of a starting program, which runs until the response to `initialize`.
+/// Timeout for one program's start.
 ///
-/// The timeout runs more slowly while more programs are starting than there are CPUs. An
-/// interpreter and its imports take a second of CPU time, so a hundred simultaneous starts take
-/// minutes.
+/// Starting an interpreter with its imports can take a second of CPU time. If a hundred programs
+/// start at once, they would all miss a fixed timeout through no fault of their own. The timeout
+/// therefore runs more slowly while more programs are starting than there are CPUs.
 #[derive(Debug)]
 pub(crate) struct ProgramStart {
     starts: PendingStarts,

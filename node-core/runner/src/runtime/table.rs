@@ -89,8 +89,8 @@ impl InstanceTable {
         agents
     }
 
-    /// Waits until the stopping instances that use any of the fixed port numbers in `ports` have
-    /// ended.
+    /// Waits until no stopping instance occupies one of the fixed port numbers in `ports`, so that
+    /// a new instance can bind them.
     pub(crate) async fn ports_released(&self, ports: &[Port]) {
         let fixed_numbers: Vec<u16> = ports.iter().filter_map(|port| port.number).collect();
         if fixed_numbers.is_empty() {

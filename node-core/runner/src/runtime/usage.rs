@@ -43,6 +43,7 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
         // A process whose files cannot be read has ended meanwhile.
         let Some(stat) = read_proc(process, "stat") else { continue };
         let Some(tree::ProcessStat { group, .. }) = tree::state_in_stat(&stat) else { continue };
+        // `members::find` uses a cache, and the process may have changed its group since.
         if !groups.contains(&group) {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Rules for the addresses of a port: host names, origins, reach and the published number.
+//! The addresses at which clients can reach an agent's port.
 //!
 //! Clients reach an agent through the gateway of a node, either by a host name or by a port number.
 //! This module lists these addresses, and validates the fields of a [`Port`] that define them.
@@ -8,7 +8,8 @@ use crate::{
     ids::Name,
 };
 
-/// Maximum number of origins, and of host names, of a port; it exceeds the needs of one service.
+/// Maximum length of a port's list of origins, and of its list of host names. One service should
+/// never need more.
 const MAX_ENTRIES: usize = 16;
 /// Maximum length of a host name in bytes (RFC 1035, section 2.3.4).
 const MAX_HOST_LEN: usize = 253;
@@ -28,6 +29,7 @@ pub fn is_valid_host(host: &str) -> bool {
     };
     let top_label = name.rsplit('.').next().unwrap_or_default();
 
+    // Requiring a letter at the start of the last label rules out IP addresses.
     host.len() <= MAX_HOST_LEN
         && name.split('.').all(is_dns_label)
         && top_label.starts_with(|c: char| c.is_ascii_lowercase())
@@ -39,10 +41,10 @@ fn is_dns_label(label: &str) -> bool {
         && label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
-/// Returns `true` for the name of an agent, or a scheme and a host without a path.
+/// Returns `true` for an agent's name, or for a web origin such as `http://localhost:3000`.
 ///
-/// Browser extensions have a random host, so `*` stands for every host of a scheme other than
-/// `http` and `https`.
+/// The origin of a browser extension has a random host, so we allow `*` as the host, as in
+/// `moz-extension://*`. That is not allowed for `http` and `https`, where it would admit any site.
 #[must_use]
 pub fn is_valid_origin(origin: &str) -> bool {
     let Some((scheme, host)) = origin.split_once("://") else {
@@ -61,10 +63,10 @@ pub fn is_valid_origin(origin: &str) -> bool {
 }
 
 impl Port {
-    /// Returns the addresses of this port of `agent`, except `NAME.localhost`, whose port number
-    /// depends on the node.
+    /// Returns the addresses at which clients can reach this port of `agent`.
     ///
-    /// Host names count only if devices reach them without a proxy.
+    /// `NAME.localhost` is left out, because its port number differs from node to node. Custom host
+    /// names are listed only if the port is open to the LAN; otherwise, they need a proxy.
     #[must_use]
     pub fn addresses(&self, agent: &Name) -> Vec<String> {
         let is_on_lan = self.reach == PortReach::Lan;
@@ -101,8 +103,8 @@ impl Port {
         addresses
     }
 
-    /// Validates the fields that lead clients to this port of `spec`. Of the HTTP ports, only the
-    /// first has an address.
+    /// Validates the fields that control how clients reach this port. If an agent has several HTTP
+    /// ports, only the first gets an address, so the others must not set these fields.
     pub(super) fn check_addresses(
         &self,
         spec: &AgentSpec,
@@ -154,7 +156,8 @@ fn can_publish(spec: &AgentSpec, number: u16) -> bool {
         return false;
     }
 
-    // A program or project listens on loopback, where the published number is open too.
+    // A published port is opened on the computer's loopback interface. Programs and compose
+    // projects listen there too, so their own port numbers would collide with it.
     let is_on_loopback = matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
     spec.ports.iter().all(|port| {
         let number_on_host = if is_on_loopback { port.number } else { port.tcp_number() };

@@ -1,4 +1,6 @@
-//! Binary data: base64 in human-readable formats (RFC 4648), raw bytes on the wire.
+//! Serde helpers for binary data, for use with `#[serde(with = …)]`.
+//!
+//! The data is written as base64 (RFC 4648) in formats such as JSON, and as raw bytes otherwise.
 
 use std::sync::Arc;
 

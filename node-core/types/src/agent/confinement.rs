@@ -1,16 +1,16 @@
 //! Confinement of programs, and the isolation that nodes may demand.
 //!
 //! A [`Confinement`] lists the paths that a program may use; the kernel denies it all others.
-//! [`Isolation`] grades programs and containers alike, so that a node can refuse agents of other
-//! users that would reach its files.
+//! [`Isolation`] puts programs and containers on one scale. With it, a node can refuse to run other
+//! users' agents if they could access its files.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::agent::{Runtime, SpecError};
 
-/// Confinement of a program, which then reads only the installed software, and writes only to its
-/// own folders. The lists name further folders and files of the computer, as absolute paths.
+/// Sandbox for a program. By default, the program can read only the installed software, and write
+/// only to its own folders. The two lists grant access to more, as absolute paths.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default)]
 pub struct Confinement {
@@ -20,13 +20,13 @@ pub struct Confinement {
     pub write: Vec<String>,
 }
 
-/// Degree to which an agent or job is kept from the files of its computer.
+/// How well an agent or job is isolated from its computer's files, from weakest to strongest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Isolation {
     /// Has the rights of the node's user.
     #[default]
     Unconfined,
-    /// Confined or in a container, with paths of the computer that the owner of the program chose.
+    /// Confined or in a container, but with access to host paths that the program's owner chose.
     SharedPaths,
     /// Confined or in a container, without such paths.
     Full,
@@ -60,8 +60,10 @@ impl Confinement {
         Ok(())
     }
 
-    /// Returns a path that this confinement opens further than `outer` does. Paths must be equal,
-    /// because a link below a path of `outer` may lead anywhere.
+    /// Returns a path to which this confinement grants more access than `outer` does, if any.
+    ///
+    /// Paths are compared exactly. If `outer` allows `/data`, then `/data/x` still counts as more
+    /// access, because it could be a symbolic link to anywhere.
     #[must_use]
     pub fn path_beyond(&self, outer: &Self) -> Option<&String> {
         let new_read = self.read.iter().find(|path| !outer.paths().any(|known| known == *path));
@@ -70,7 +72,8 @@ impl Confinement {
 }
 
 impl Isolation {
-    /// Returns the isolation of a program that works in a folder of its node's choice.
+    /// Returns the isolation that a confinement gives, assuming that the node chooses the program's
+    /// working folder.
     #[must_use]
     pub fn from_confinement(confinement: Option<&Confinement>) -> Self {
         match confinement {
@@ -88,12 +91,13 @@ impl Runtime {
         if let Self::Program(program) = self { program.confinement.as_ref() } else { None }
     }
 
-    /// Returns the isolation of an agent. An endpoint has none, because it opens any local server
-    /// to the cluster.
+    /// Returns the isolation of an agent. An endpoint counts as unconfined, because it can expose
+    /// any server on the computer to the cluster.
     #[must_use]
     pub fn isolation(&self) -> Isolation {
         match self {
             Self::Program(program) => {
+                // A working folder that the owner chose is a shared path too.
                 let limit =
                     if program.folder.is_some() { Isolation::SharedPaths } else { Isolation::Full };
                 Isolation::from_confinement(self.confinement()).min(limit)

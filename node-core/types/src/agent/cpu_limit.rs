@@ -3,11 +3,11 @@
 use crate::agent::{AgentLimits, AgentSpec, Runtime, SpecError};
 
 impl AgentLimits {
-    /// Maximum of a CPU limit in percent of one CPU: 1,024 CPUs, more than any machine has.
+    /// Highest CPU limit, in percent of one CPU. This is 1,024 CPUs, more than any machine has.
     pub const MAX_CPU_PERCENT: u32 = 102_400;
 }
 
-/// Checks that a stated limit is from 1 to `max`.
+/// Checks that `limit` is between 1 and `max`, if it is set. `field` names it in the error.
 pub(crate) fn check_limit(
     field: &'static str,
     limit: Option<u32>,

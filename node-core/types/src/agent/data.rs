@@ -1,9 +1,15 @@
-//! Data folder of an agent, and the operations of a host on it.
+//! An agent's data folder, and the operations on it.
 //!
 //! The node's state machine decides what happens to the data. The *host*, which is the part of the
 //! node that runs agents (`covey-runner`), works on the files. It receives a [`DataStart`] or a
-//! [`DataOperation`], and answers with a [`DataReport`]. `docs/internals/data.md` explains holders,
-//! standbys and the other terms.
+//! [`DataOperation`], and answers with a [`DataReport`].
+//!
+//! The terms used here are explained in full in `docs/internals/data.md`:
+//! - The *holder* is the node that used the folder last. Its folder is *open* while it may have
+//!   changes that are in no snapshot, and *closed* once the final snapshot is taken.
+//! - The *standby* is the node that keeps a copy of the files ready, in order to take over.
+//! - A *trial* is the first run of an updated agent. If it fails, its changes are undone.
+//! - A *replacement* swaps in other files at a user's request, for example to restore a snapshot.
 
 use std::{sync::Arc, time::Duration};
 
@@ -25,8 +31,8 @@ use crate::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields, default, rename_all = "snake_case")]
 pub struct DataFolder {
-    /// Interval of the snapshots of a changing folder, in seconds; longer for a folder whose snapshot
-    /// takes more than a tenth of it.
+    /// Seconds between snapshots while the folder is changing. The interval is stretched if taking
+    /// a snapshot needs more than a tenth of it.
     pub copy_every_s: u64,
     /// Patterns of files that are not copied, relative to the folder, such as `cache/**`.
     pub exclude: Vec<String>,
@@ -42,7 +48,7 @@ pub struct DataFolder {
 }
 
 impl DataFolder {
-    /// Variable with the path of the folder.
+    /// Environment variable that tells the agent the folder's path.
     pub const VARIABLE: &str = "COVEY_DATA";
     /// Path of the folder in a container.
     pub const CONTAINER_PATH: &str = "/covey-data";
@@ -56,8 +62,10 @@ impl DataFolder {
         Duration::from_secs(self.max_loss_s.max(self.copy_every_s.saturating_mul(3)))
     }
 
-    /// Returns the time until the next snapshot, after one that took `cost`. Snapshots take at most
-    /// a tenth of the time, as long as three of them fit into [`Self::max_loss`].
+    /// Returns the time until the next snapshot, given that the last one took `cost`.
+    ///
+    /// Waiting nine times the cost keeps snapshots to a tenth of the total time. That wait is
+    /// capped so that three snapshots still fit into [`Self::max_loss`].
     #[must_use]
     pub fn interval(&self, cost: Duration) -> Duration {
         let cost_based_interval = cost.saturating_mul(9).min(self.max_loss() / 3);
@@ -77,7 +85,9 @@ impl Default for DataFolder {
     }
 }
 
-/// Data with which an instance begins; the state of an agent with a data folder.
+/// Tells the host which data a new instance starts with.
+///
+/// For an agent with a data folder, this is what its [`AgentState`] contains, encoded as JSON.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataStart {
     pub set: DataSetId,
@@ -85,7 +95,7 @@ pub struct DataStart {
     pub snapshot: Option<DataSnapshot>,
     /// Nodes that store the snapshot.
     pub sources: Vec<NodeId>,
-    /// Holder that the instance succeeds.
+    /// Previous holder of the folder, from which this instance takes over.
     pub predecessor: Option<Holder>,
     /// Stamp of the update that this instance tries out; `None` outside of a trial.
     #[serde(default)]
@@ -93,14 +103,16 @@ pub struct DataStart {
     /// Label for the snapshot with which that trial begins.
     #[serde(default)]
     pub before_update: Option<BeforeUpdate>,
-    /// `true` if the instance begins with the files from before the trial of `snapshot`.
+    /// `true` if `snapshot` was taken during a trial, and the instance must start with the files
+    /// from before that trial instead.
     #[serde(default)]
     pub undoes_trial: bool,
-    /// Last change of each conflicting snapshot with which the agent does not continue.
+    /// Snapshots that conflict with `snapshot` and lost, each identified by its last change.
     #[serde(default)]
     pub conflicts: Vec<Change>,
-    /// Position at which files that replace those of `snapshot` branch off its history, so that
-    /// the later changes become a conflict; `None` makes the files a child of `snapshot`.
+    /// Matters when other files replace those of `snapshot`. If set, the new files branch off the
+    /// history at this position, and the changes after it are kept as a conflict. If `None`, the
+    /// new files become a child of `snapshot`.
     #[serde(default)]
     pub fork: Option<u64>,
     /// Set for the first data folder of a program that has run without one. The folder begins with
@@ -160,22 +172,23 @@ impl From<&DataStart> for AgentState {
     }
 }
 
-/// Operation of a host on the data of one agent; ends in a [`DataReport`].
+/// Work that the host does on one agent's data. The host answers with a [`DataReport`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataOperation {
     /// Fetches and stores a snapshot. With `is_standby`, the host also keeps its files ready.
     Fetch { snapshot: Box<DataSnapshot>, sources: Vec<NodeId>, is_standby: bool },
-    /// Records a later holder.
+    /// Records a newer holder record in the catalog, the host's index of the agent's snapshots.
     RecordHolder(Holder),
     /// Records the copies on other members.
     RecordCopies(KnownCopies),
-    /// Sets the confirmation of the folder.
+    /// Records how sure this node is that no other node took over while it was off.
     Confirm(Confirmation),
     /// Takes the last snapshot of the folder that this holder left open.
     Close(Holder),
     /// Deletes the closed folder, provided that it still equals this version.
     Retire(Version),
-    /// Permits replacing the edited folder, provided that it still equals this version.
+    /// Permits overwriting a folder that was edited while the agent ran elsewhere, provided that
+    /// the folder still equals this version.
     ReleaseEdits(Version),
     /// Deletes the files that were kept ready for a takeover.
     EndStandby,
@@ -200,7 +213,7 @@ pub struct DataReport {
 /// Result of the operation that caused a [`DataReport`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DataOutcome {
-    /// The folder equals its version: it was restored, snapshotted, or found unchanged.
+    /// The folder matches its recorded version: it was restored, snapshotted, or found unchanged.
     Verified,
     /// The folder may have changes that are in no snapshot, for this reason.
     SnapshotFailed(String),

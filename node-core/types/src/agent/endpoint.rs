@@ -16,7 +16,8 @@ impl AgentSpec {
         is_hosted_api || self.ports.iter().any(|port| port.protocol == PortProtocol::Openai)
     }
 
-    /// Validates the agent of a server that listens at `port`, or of an API at `url`.
+    /// Validates an endpoint: either a local server that listens at `port`, or a remote API at
+    /// `url`. A `port` of 0 means that none was given.
     pub(super) fn check_endpoint(&self, port: u16, url: Option<&str>) -> Result<(), SpecError> {
         match url {
             Some(url) => self.check_remote_api(port, url)?,

@@ -1,8 +1,11 @@
-//! Images of a runtime, and the pins that fix them.
+//! Container images of an agent, and the pins that keep them from changing unnoticed.
 //!
-//! A **pin** is the digest and the id of the image that a tag stood for. The digest finds the image
-//! in its registry, for any architecture. The id finds it in an engine that has built or loaded it.
-//! A **skipped** image is one that a service has left by a failed update or a rollback.
+//! A tag such as `postgres:16` points to different images over time. So that every computer runs
+//! the same one, each service stores a **pin**: the image's digest and id. The digest finds the
+//! image in its registry, for any architecture. The id finds it in a container engine that has
+//! built or loaded it.
+//!
+//! When an update fails or is rolled back, the service remembers the rejected image as **skipped**.
 
 mod name;
 mod policy;
@@ -43,7 +46,8 @@ impl PinnedImage {
         self.digest.as_deref().or(self.id.as_deref())
     }
 
-    /// Returns `true` unless the name itself has a digest, and so never stands for a newer image.
+    /// Returns `true` if the name refers to a tag, and so may point to a newer image later. A name
+    /// such as `postgres@sha256:…` never does.
     #[must_use]
     pub fn has_tag(&self) -> bool {
         !self.name.contains('@')
@@ -87,8 +91,10 @@ impl ProjectService {
         self.image_id.clone_from(&image.id);
     }
 
-    /// Removes a pin that an edit of the name or the digest has left behind, because it would keep
-    /// the former image running.
+    /// Clears the parts of the pin that still describe the `old` image after an edit.
+    ///
+    /// If a user changes `postgres:16` to `postgres:17` and leaves the digest alone, that digest
+    /// would keep version 16 running. The same goes for the id when the name or digest changes.
     fn clear_stale_pin(&mut self, old: &PinnedImage) {
         if self.image != old.name && self.digest == old.digest {
             self.digest = None;
@@ -111,7 +117,8 @@ impl Runtime {
             .collect()
     }
 
-    /// Returns `true` if a service has followed its tag since `old`, other than by a rollback.
+    /// Returns `true` if some service has the same tag as in `old`, but is now pinned to another
+    /// image. A rollback does not count.
     #[must_use]
     pub fn has_newer_image(&self, old: &Self) -> bool {
         let Self::Project(project) = self else { return false };
@@ -156,7 +163,8 @@ impl Runtime {
         }
     }
 
-    /// Replaces the pins of the services in `images`, unless a service has another image by now.
+    /// Replaces the pins of the services in `images`, except where the service's image name has
+    /// changed in the meantime.
     pub fn set_pins(&mut self, images: &ServiceImages) {
         let Self::Project(project) = self else { return };
 
@@ -186,8 +194,9 @@ impl Runtime {
         self.fill_pins(&old.images());
     }
 
-    /// Copies the values of `other` that change no container: pins that are still missing here,
-    /// skipped images and the update policy.
+    /// Copies from `other` the values that do not affect a running container: pins that are still
+    /// missing here, skipped images and the update policy. A comparison with `other` then no longer
+    /// sees them as a reason to restart.
     pub fn align_images(&mut self, other: &Self) {
         if let (Self::Project(project), Self::Project(other)) = (&mut *self, other) {
             project.updates.clone_from(&other.updates);
@@ -200,8 +209,11 @@ impl Runtime {
         self.fill_pins(&other.images());
     }
 
-    /// Marks each image of the `latest` version as skipped if its service returns to the image of
-    /// an `earlier` version, as after a failed update or a rollback.
+    /// Marks the images that this runtime rolls back from as skipped.
+    ///
+    /// `latest` and `earlier` are the images of the agent's stored versions. If a service goes back
+    /// to an `earlier` image, as after a failed update or a rollback, its `latest` image is
+    /// skipped.
     pub fn skip_abandoned_images(&mut self, latest: &ServiceImages, earlier: &[ServiceImages]) {
         let Self::Project(project) = self else { return };
 

@@ -41,7 +41,8 @@ impl AgentKind {
 }
 
 impl AgentSpec {
-    /// Returns the kind of the agent. Of several services, the most specific decides.
+    /// Returns the kind of the agent. If several kinds apply, the most specific one wins: a model
+    /// server also has an HTTP port, but is not listed as a web service.
     #[must_use]
     pub fn kind(&self) -> AgentKind {
         if self.serves_models() {

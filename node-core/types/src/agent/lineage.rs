@@ -4,7 +4,8 @@
 //! newer than another, or whether the two are in conflict, without relying on clocks.
 //!
 //! Versions are version vectors (Parker et al., *Detection of Mutual Inconsistency in Distributed
-//! Systems*, 1983), so ancestry outlives the snapshots between two versions.
+//! Systems*, 1983). Two versions can therefore be compared even after the snapshots between them
+//! have been deleted.
 
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -34,18 +35,21 @@ hex_id! {
     SnapshotId(8)
 }
 
-/// Change of a data set: one snapshot of a writer.
+/// One step in the history of a data set, made by taking a snapshot.
 ///
-/// A writer is a random number that stands for one unbranched line of snapshots on one node.
+/// A *writer* is a random number that stands for one unbranched line of snapshots on one node. A
+/// node draws a new one whenever it may have gone back in time, for example after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
     pub writer: u64,
-    /// Position in the history, in seconds of work on the data; higher than that of every ancestor.
+    /// Position in the history, measured in seconds of work on the data. It is always higher than
+    /// the count of any ancestor, whichever writer made that.
     pub count: u64,
 }
 
 impl Change {
-    /// Returns the identifier of the snapshot; consecutive ones differ in their first digits.
+    /// Returns the snapshot's identifier. The bits are mixed so that consecutive snapshots can be
+    /// told apart by their first digits.
     #[must_use]
     pub fn id(self) -> SnapshotId {
         // Finalizer of SplitMix64.
@@ -62,7 +66,8 @@ pub struct Version {
     pub set: DataSetId,
     /// Count of the latest change, by writer.
     counts: BTreeMap<u64, u64>,
-    /// Highest count among the writers that were dropped to bound the size.
+    /// Highest count among the writers that `trim` has dropped. For an unlisted writer, we can no
+    /// longer tell whether this version contains its changes up to this count.
     #[serde(default)]
     horizon: u64,
 }
@@ -100,6 +105,7 @@ impl Version {
     /// for each snapshot.
     #[must_use]
     pub fn work_beyond(&self, other: &Self) -> u64 {
+        // The histories forked at the latest change that both versions contain.
         let fork_position = self
             .changes()
             .map(|change| change.count.min(other.count(change.writer)))
@@ -139,7 +145,7 @@ impl Version {
         merged
     }
 
-    /// Returns the base of a branch that lacks the changes after `position`.
+    /// Returns this version without the changes after `position`, as the base for a new branch.
     pub(super) fn up_to(&self, position: u64) -> Self {
         let counts = self.changes().map(|change| (change.writer, change.count.min(position)));
         Self { set: self.set, counts: counts.collect(), horizon: self.horizon.min(position) }
@@ -160,7 +166,8 @@ impl Version {
         }
     }
 
-    /// Returns `true` if this version contains a change, or may have dropped its writer.
+    /// Returns `true` if this version contains `change`, or if the change is too old to tell
+    /// because its writer may have been trimmed away.
     #[must_use]
     pub fn may_contain(&self, change: Change) -> bool {
         change.count <= self.counts.get(&change.writer).copied().unwrap_or(self.horizon)
@@ -184,7 +191,8 @@ impl Version {
 pub struct SnapshotFiles {
     /// Tree in the content store.
     pub content: ContentId,
-    /// Hash of the file names and contents only; a folder with the same digest keeps its version.
+    /// Hash of the file names and contents only. While it stays the same, the folder gets no new
+    /// version.
     pub digest: ContentId,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -226,7 +234,7 @@ pub struct DataSnapshot {
     pub cause: SnapshotCause,
     /// Time for which the program was paused, in microseconds; `None` if none ran.
     pub pause_us: Option<u64>,
-    /// Term of the holder that took the snapshot.
+    /// [`Holder::term`] of the node that took the snapshot.
     pub term: u64,
     /// Latest change in this version that was made by a person, or by an instance that had served a
     /// client.
@@ -246,13 +254,16 @@ pub struct DataSnapshot {
     #[serde(default)]
     pub amendment: Amendment,
     /// Paths of the first few symbolic links that lead out of the folder, for display. An absolute
-    /// path is the mount point of another disk within an original folder.
+    /// path is not a link: it marks another disk that is mounted inside one of a stack's folders.
     #[serde(default)]
     pub outward_links: Vec<String>,
 }
 
-/// Order among the snapshots of one version, which differ only in the owners, times
-/// and extended attributes of their files. The first snapshot has the default value.
+/// Orders the snapshots that share one version.
+///
+/// If only the owners, times or extended attributes of files change, the new snapshot *amends* the
+/// version instead of creating a new one. A program that merely touches its files thus causes no
+/// conflict. The first snapshot of a version has the default value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Amendment {
     /// Term of the holder that saw the change.
@@ -291,7 +302,8 @@ impl DataSnapshot {
             && (self.change != other.change || self.amendment >= other.amendment)
     }
 
-    /// Returns the trees that a node needs to store the snapshot.
+    /// Returns the file trees that a node must store for this snapshot: its own files, and the
+    /// files from before a trial or before outside edits, if there were any.
     pub fn trees(&self) -> impl Iterator<Item = ContentId> + use<> {
         let before_trial = self.trial.and_then(|trial| trial.before);
         let before_edits = self.precedence.edits.map(|edits| edits.before);
@@ -308,7 +320,8 @@ impl DataSnapshot {
 pub struct Holder {
     pub set: DataSetId,
     pub node: NodeId,
-    /// Term of the holder; a successor takes a higher term than every holder that it knows.
+    /// Grows with each change of holder: a node that takes over picks a higher term than any it
+    /// knows. This is unrelated to Raft's term.
     pub term: u64,
     /// Orders the records within a term; each start of the program raises the round.
     pub round: u64,
@@ -320,8 +333,8 @@ pub struct Holder {
 pub enum HolderState {
     /// A program may have made changes that are in no snapshot.
     Open,
-    /// The folder equals this version. The holder may open the folder again without notifying any
-    /// member.
+    /// The program has ended, and the folder equals this version. That is not enough for a
+    /// takeover, because the holder may start the program again without notifying any member.
     Closed(Version),
     /// The folder equals this version, and another node may continue from it.
     Released(Version),
@@ -336,6 +349,7 @@ struct HolderRank<'a> {
     term: u64,
     node: NodeId,
     round: u64,
+    /// Position of the variant in `HolderState`.
     state: u8,
     version_vector: Option<&'a BTreeMap<u64, u64>>,
 }

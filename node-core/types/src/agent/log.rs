@@ -20,7 +20,7 @@ pub struct LogLine {
     pub stream: LogStream,
     /// Text without the line end.
     pub text: String,
-    /// Number of consecutive occurrences.
+    /// Number of times that the line was repeated in a row, counting the first.
     pub times: u32,
     /// Node that ran the agent; `None` if the source of the line implies the node.
     pub node: Option<NodeId>,
@@ -34,7 +34,7 @@ pub enum LogStream {
     Stderr,
     /// `log` notification, or output that is not a message.
     Log,
-    /// Remark of the host, such as a start or an end.
+    /// Note from Covey itself, for example that the agent started or exited.
     Host,
     /// Standard output of a program that accepts no messages.
     Stdout,
@@ -70,8 +70,8 @@ impl LogLine {
 
 impl LogFilter {
     /// Merges lines of several sources, and returns the newest `limit` of the selected lines,
-    /// oldest first. For a line that several sources have, the highest count of occurrences is
-    /// kept.
+    /// oldest first. If several sources have the same line, the copy with the highest repeat count
+    /// is kept.
     #[must_use]
     pub fn newest(&self, lines: impl IntoIterator<Item = LogLine>, limit: usize) -> Vec<LogLine> {
         let search = self.search.as_ref().map(|text| text.to_lowercase());

@@ -14,7 +14,8 @@ use crate::agent::{AgentSpec, Runtime, SpecError, spec::require};
 pub struct McpOptions {
     /// Tools whose calls wait for the approval of a person. A `*` at the end stands for any text.
     pub approve: Vec<String>,
-    /// Header whose value is the secret of a remote server; `None`: `Authorization: Bearer SECRET`.
+    /// HTTP header in which the agent's secret is sent to a remote server. `None` sends it as
+    /// `Authorization: Bearer SECRET`.
     pub header: Option<String>,
 }
 
@@ -77,7 +78,7 @@ impl AgentSpec {
     }
 }
 
-/// Returns `true` for a name without surrounding spaces that has a `*` at most at its end.
+/// Returns `true` for a tool name, optionally followed by `*`, without surrounding spaces.
 fn is_tool_pattern(pattern: &str) -> bool {
     let name = pattern.strip_suffix('*').unwrap_or(pattern);
     !pattern.is_empty() && !name.contains('*') && pattern.trim() == pattern

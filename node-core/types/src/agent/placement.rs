@@ -33,8 +33,8 @@ pub struct Placement {
     pub near: Vec<Name>,
     /// Agents that must run on different nodes.
     pub apart: Vec<Name>,
-    /// Label whose values define the locations for replicas with [`PlacementStrategy::Spread`]; `None`:
-    /// every node is a location.
+    /// Label by which [`PlacementStrategy::Spread`] separates replicas. With `room`, for example,
+    /// nodes in the same room count as one location. With `None`, each node is its own location.
     pub spread_by: Option<String>,
     /// `true` if a joining node takes over its share of the agents; only agents with state hand-off
     /// are moved.
@@ -43,8 +43,8 @@ pub struct Placement {
     /// runs only on these.
     #[ts(as = "Option<Audience>", optional)]
     pub keepers: Audience,
-    /// `true` if the folders and external volumes of the agent have the same files on all computers,
-    /// as on a network share. Otherwise an agent that may write to one stays on its computer.
+    /// `true` if the agent's folders and external volumes have the same files on all computers, as
+    /// on a network share. Otherwise an agent that can write to any of them stays on its computer.
     #[ts(as = "Option<bool>", optional)]
     pub shared_folders: bool,
 }

@@ -22,8 +22,9 @@ pub struct Port {
     pub health: HealthCheck,
     #[ts(as = "Option<PortReach>", optional)]
     pub reach: PortReach,
-    /// Further pages that may send requests to the port from a browser, at most 16: the name of an
-    /// agent, or an origin such as `http://localhost:3000` or `moz-extension://*` (RFC 6454).
+    /// Other web pages that may send requests to this port from a browser, at most 16. Each is an
+    /// agent's name, or an origin such as `http://localhost:3000` or `moz-extension://*` (RFC
+    /// 6454).
     #[ts(as = "Option<Vec<String>>", optional)]
     pub origins: Vec<String>,
     /// Further host names of the first HTTP port, at most 16, in lower case: `photos.example.org`,
@@ -33,8 +34,9 @@ pub struct Port {
     /// `true` if a client address keeps its replica while that replica runs (session affinity).
     #[ts(as = "Option<bool>", optional)]
     pub affinity: bool,
-    /// Port number at which every member also serves the first HTTP port without the agent's name:
-    /// at `localhost`, and with the reach `lan` at its address in the local network.
+    /// Extra port number at which every member serves the first HTTP port, so that clients do not
+    /// need the agent's name. It is open at `localhost` and, if `reach` is `lan`, also at the
+    /// member's address in the local network.
     #[ts(optional = nullable)]
     pub published: Option<u16>,
 }

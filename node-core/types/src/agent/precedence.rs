@@ -1,9 +1,13 @@
-//! Choice of the side with which an agent continues after its data has diverged.
+//! Decides which copy of its data an agent continues with after the copies have diverged.
 //!
-//! Data diverges if the *holder*, the node that had the folder, keeps working although its
-//! *standby* has taken over as its *successor*. Each branch of the history is then a *side*. The
-//! choice depends only on the two snapshots, so that all members choose the same side. The other
-//! side is kept as a conflict until a person decides.
+//! The *holder* is the node that has an agent's data folder. If it goes missing, the *standby*,
+//! which keeps a copy, takes over and becomes its *successor*. If the old holder runs the agent
+//! too, the history forks into two branches, called *sides*. The choice between them depends only
+//! on the two snapshots, so that all members choose the same side. The losing side is *overruled*:
+//! it is kept as a conflict until a person decides.
+//!
+//! Changes that a program makes merely by starting or stopping are *incidental*. A side has
+//! *worked* if it has any other changes.
 
 use std::time::Duration;
 
@@ -14,7 +18,10 @@ use crate::{
     ids::NodeId,
 };
 
-/// Certainty of a holder that no successor has worked while its node was off.
+/// How sure a holder is that no other node took over while it was off.
+///
+/// A server must come back after a power cut, so a restarted holder runs the agent even if it
+/// cannot reach the standby to ask.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Confirmation {
     /// The standby has reported no later data, or there is no standby.
@@ -30,7 +37,8 @@ pub enum Confirmation {
 }
 
 impl Confirmation {
-    /// Running time after which people rely on the data of a holder, although it may be out of date.
+    /// Time after which a provisional holder stops yielding. Its data may have been out of date at
+    /// the start, but by now people rely on what they have added to it.
     pub const TIMEOUT: Duration = Duration::from_hours(1);
 
     /// Returns `true` if the holder has neither heard from its standby nor established its side.
@@ -47,15 +55,18 @@ pub struct SideRecord {
     pub is_provisional: bool,
     /// Latest change by which a holder became [`Confirmation::Established`], and its term.
     pub established: Option<(Change, u64)>,
-    /// Last changes of the sides that were conflicts at a start of this side, oldest first.
+    /// Sides that had lost when the agent started from this side, oldest first. Each is identified
+    /// by its last change.
     pub overruled: Vec<Change>,
     /// Latest change that was not [incidental](super::Capture::is_incidental).
     #[serde(default)]
     pub worked: Option<Change>,
-    /// Set if the changes were made in original folders, after the agent had continued without them.
+    /// Set if someone changed a stack's folders on its home computer after the stack had moved to
+    /// another computer.
     #[serde(default)]
     pub edits: Option<OutsideEdits>,
-    /// Entries of `overruled` that a person has set aside by a rollback. They change no rank.
+    /// Entries of `overruled` that a person has rolled back on purpose. This does not affect the
+    /// ranking.
     #[serde(default)]
     pub undone: Vec<Change>,
 }
@@ -82,8 +93,10 @@ impl SideRecord {
     /// Number of overruled sides that a snapshot lists. Earlier ones are ranked by the other rules.
     const OVERRULED_CAPACITY: usize = 16;
 
-    /// Returns the precedence of a child of `parent`, whose start has set `conflicts` aside.
-    /// `work` is the change of the child, unless that is incidental.
+    /// Returns the record for a new snapshot that follows `parent`.
+    ///
+    /// `conflicts` are the sides that were overruled when the agent started. `work` is the new
+    /// snapshot's change, or `None` if that change is incidental.
     pub(super) fn inherit(
         parent: Option<&DataSnapshot>,
         conflicts: &[Change],
@@ -92,7 +105,7 @@ impl SideRecord {
         let Self { established, mut overruled, worked, mut undone, .. } =
             parent.map(|parent| parent.precedence.clone()).unwrap_or_default();
 
-        // Move the present conflicts to the end of the list, so that they are dropped last.
+        // Move the current conflicts to the end of the list, so that they are dropped last.
         overruled.retain(|change| !conflicts.contains(change));
         overruled.extend(conflicts);
         let surplus = overruled.len().saturating_sub(Self::OVERRULED_CAPACITY);
@@ -110,7 +123,7 @@ impl DataSnapshot {
     /// [`OutsideEdits`] always yield. Otherwise the first of these properties that only one side has
     /// decides:
     /// 1. It has changes that the other side lacks.
-    /// 2. It has set the other side aside before.
+    /// 2. It has overruled the other side before, so a decision never flips.
     /// 3. It has worked since the fork, and the other side has only incidental changes.
     /// 4. Its holder is established against a successor.
     /// 5. It has worked twice as long as the other side, and an hour longer.
@@ -129,6 +142,7 @@ impl DataSnapshot {
         self.precedence.overruled.iter().any(|last| last.writer == writer && last.count >= count)
     }
 
+    /// Returns `true` if this side has more than incidental changes since it forked from `other`.
     fn has_worked_beyond(&self, other: &Self) -> bool {
         self.precedence.worked.is_some_and(|change| !other.version.may_contain(change))
     }
@@ -139,12 +153,15 @@ impl DataSnapshot {
         let other_work = other.version.work_beyond(&self.version);
         let lead = work.saturating_sub(other_work);
 
-        // A takeover may lose the last seconds before a crash, so they do not displace a successor.
+        // A takeover is allowed to lose the last seconds before a crash. If the snapshot taken
+        // after the crash is all that this side has, it must not count as work and beat the
+        // successor.
         let is_last_seconds = self.cause == SnapshotCause::Crashed && work == 1;
         let has_worked = self.has_worked_beyond(other) && !is_last_seconds;
 
-        // Both marks count only against a successor. That includes a side with the same term,
-        // because a node whose disk was restored from an old image uses its term again.
+        // Being provisional or established matters only against a successor, which normally has a
+        // higher term. An equal term counts too, because a node whose disk was restored from an old
+        // image uses a term a second time.
         let is_provisional = self.precedence.is_provisional && other.term >= self.term;
         let is_established = self
             .precedence

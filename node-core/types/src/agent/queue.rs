@@ -11,8 +11,8 @@ pub struct MessageRank(Reverse<TaskPriority>, u64);
 
 /// Queue of messages for an agent, limited to the agent's concurrency.
 ///
-/// When the agent ends, only the messages in progress count as attempts. Messages that are still
-/// queued can go to the next instance.
+/// Messages wait here until the agent has a free slot. If the agent exits, it has therefore seen
+/// only the messages in progress, and the queued ones can safely go to its next instance.
 #[derive(Debug)]
 pub struct MessageQueue<T> {
     /// Maximum of `in_progress`.
@@ -37,9 +37,10 @@ impl<T> MessageQueue<T> {
         Self { concurrency, in_progress: 0, push_count: 0, waiting: BTreeMap::new() }
     }
 
-    /// Adds a message behind those of equal priority. The concurrency limit applies only if
-    /// `expects_response` is `true`, because without a response the end of the handling is not
-    /// visible.
+    /// Adds a message behind those of equal priority, and returns its rank for [`Self::withdraw`].
+    ///
+    /// The message counts towards the concurrency limit only if `expects_response` is `true`.
+    /// Without a response, we would never learn when its slot is free again.
     pub fn push(
         &mut self,
         priority: TaskPriority,
@@ -52,8 +53,8 @@ impl<T> MessageQueue<T> {
         rank
     }
 
-    /// Begins the next message; returns `None` if the queue is empty or the concurrency limit is
-    /// reached.
+    /// Removes the next message for delivery, and takes a slot for it if it expects a response.
+    /// Returns `None` if the queue is empty, or if that message has to wait for a slot.
     pub fn begin(&mut self) -> Option<T> {
         let next = self.waiting.first_entry()?;
         if next.get().expects_response {

@@ -35,8 +35,8 @@ pub struct Handoff {
     /// `true` if the agent can export its state and start from an export. Otherwise only a user or
     /// a leaving node moves the agent, which then starts without its state.
     pub state: bool,
-    /// Interval of snapshots of a changed state, which a second node stores, in milliseconds. After
-    /// a crash the agent resumes from the latest snapshot.
+    /// Interval at which the state is copied to a second node if it has changed, in milliseconds.
+    /// After a crash, the agent resumes from the latest copy.
     pub checkpoint_ms: u64,
 }
 
@@ -59,7 +59,7 @@ pub struct SupervisionGroup {
     pub order: u32,
 }
 
-/// Selects the siblings whose unexpected exits restart an agent.
+/// Selects which *siblings*, the other agents in the group, restart this agent when they crash.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum GroupStrategy {

@@ -17,17 +17,18 @@ use crate::{
 pub struct Replacement {
     /// Random number that identifies the replacement.
     pub id: u64,
-    /// Tree with the new files.
+    /// Id of the new files in the content store, which calls a set of files a *tree*.
     pub content: ContentId,
     /// Nodes that together have the tree.
     pub sources: Vec<NodeId>,
-    /// Paths to replace, as the content store encodes them; empty for all files.
+    /// Paths to replace, each as raw bytes in the content store's encoding; empty for all files.
     pub paths: Vec<Vec<u8>>,
     pub cause: SnapshotCause,
-    /// Side of a conflict that the replacement decides: the new snapshot descends from it too.
+    /// Conflicting version that this replacement resolves. The new snapshot descends from that
+    /// version too, which ends the conflict.
     pub resolves: Option<Version>,
-    /// Position to which a rollback returns: see [`DataStart::fork`]. The replacement then comes
-    /// with an update, whose new instance waits for the files.
+    /// For a rollback, the position in the history to return to; see [`DataStart::fork`]. A
+    /// rollback also updates the agent, and the new instance waits until the files are replaced.
     #[serde(default)]
     pub fork: Option<u64>,
 }
@@ -37,7 +38,7 @@ pub struct Replacement {
 pub enum ReplacementStage {
     /// The new files are on the disk, so the remaining steps need no other node.
     Prepared { id: u64, content: ContentId },
-    /// The new files are a snapshot.
+    /// The new files have been recorded as a snapshot.
     Applied { id: u64 },
 }
 
@@ -57,11 +58,12 @@ impl ReplacementStage {
     }
 }
 
-/// Step of a host in a [`Replacement`]. Each step is one write of the catalog.
+/// Step of a [`Replacement`] that the runner is asked to take. Each step is saved by a single write
+/// of the agent's snapshot catalog.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplacementStep {
     /// Fetches and keeps the new files, while the agent runs.
     Prepare,
-    /// Records the new files as a child of this state of the stopped agent.
+    /// Once the agent has stopped, records the new files as a snapshot on top of the given data.
     Apply(Box<DataStart>),
 }

@@ -5,6 +5,7 @@ use crate::ids::Name;
 /// Returns `NAME` for a name of the form `NAME.N`; `None` for any other name.
 #[must_use]
 pub fn base_of(name: &Name) -> Option<Name> {
+    // A name such as `web.old` has a dot too, so check that the suffix is a replica number.
     number_of(name)?;
     let (base, _) = name.as_str().rsplit_once('.')?;
     Name::new(base).ok()

@@ -1,4 +1,4 @@
-//! Requirements of agents: things that a computer must have, and that do not travel with the agent.
+//! Things that an agent needs on its computer, and that Covey does not bring along when it moves.
 //!
 //! This module derives the requirements from a specification. Each node checks them, and publishes
 //! its [`UnmetRequirements`], so that the agent is not placed where it cannot start.
@@ -22,7 +22,7 @@ pub enum Requirement {
     Program {
         /// Absolute path, or a name to look up in the search path.
         command: String,
-        /// `PATH` of the specification; `None`: that of the node.
+        /// `PATH` that the specification sets; `None` to use the node's.
         search_path: Option<String>,
     },
     /// Working folder, as an absolute path.
@@ -35,17 +35,20 @@ pub enum Requirement {
     CpuLimit,
     /// Container engine that answers.
     Engine,
-    /// Free space on the disk of this absolute path. It is watched, and excludes no node.
+    /// Free space on the disk that holds this absolute path. A shortage is reported, but does not
+    /// keep the agent off the node.
     Space(String),
     /// Like [`Self::Space`], for the disk with the engine's images, containers and volumes.
     EngineSpace,
-    /// TCP ports that no container outside the compose project `project` has.
+    /// TCP ports that must not be in use by a container outside the compose project `project`.
     Ports { project: String, numbers: Vec<u16> },
-    /// File system at this mount point. With `only_on`, other nodes may have the files anywhere.
+    /// A file system must be mounted at `point`. If `only_on` is set, this applies only to that
+    /// node.
     Disk { point: String, only_on: Option<NodeId> },
     /// Network share with this address, mounted so that it appears at `path`.
     Share { path: String, address: String },
-    /// Volume of the engine for the share with this address. With `is_created`, it may be missing.
+    /// Engine volume that leads to the network share at `address`. If `is_created` is set, Covey
+    /// creates the volume itself, so it need not exist yet.
     ShareVolume { name: String, address: String, is_created: bool },
 }
 
@@ -126,8 +129,10 @@ impl AgentSpec {
     }
 }
 
-/// Returns the file of the computer that starts a program: the program itself, or the interpreter
-/// of a script that travels with the agent. `None` if the agent may bring its own executable.
+/// Returns the executable that the computer must have in order to start `program`.
+///
+/// That is the command itself or, for a script among the agent's files, its interpreter. Returns
+/// `None` if the agent may bring its own executable.
 fn executable(program: &Program) -> Option<String> {
     let command = program.command.first()?;
     if command.starts_with('/') {
@@ -146,7 +151,8 @@ fn executable(program: &Program) -> Option<String> {
         return interpreter(&script.contents);
     }
 
-    // The specification does not list the files of a stored tree, so the program may be there.
+    // We cannot see which files are in `program.tree`, so the executable may be among them. A
+    // relative path refers to the agent's own files as well.
     if program.tree.is_some() || relative_path.is_some() {
         return None;
     }
@@ -162,7 +168,8 @@ fn interpreter(script: &[u8]) -> Option<String> {
         return Some(program.to_owned());
     }
 
-    // Other options of `env`, and variables, may change the lookup.
+    // `env -S` only splits the line into words. Any other option, or an assignment such as
+    // `PATH=…`, may change where `env` looks, so we cannot tell what is required.
     let word = words.find(|word| *word != "-S")?;
     if word.starts_with('-') || word.contains(['=', '/']) {
         return None;

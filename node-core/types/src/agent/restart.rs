@@ -82,8 +82,8 @@ impl ExitConsequence {
             return Self::Finish;
         }
 
-        // The message in progress is held responsible for the exit: invalid input from a single
-        // caller must not stop the agent for all others.
+        // If the agent died while handling a message, we blame the message and do not count the
+        // exit. Otherwise one caller with bad input could get the agent parked for everyone.
         if exit.handling && rule.max_restarts > 0 {
             return Self::Restart(Duration::from_millis(rule.backoff_ms));
         }
@@ -97,6 +97,7 @@ impl ExitConsequence {
         }
         exit_times.push(now);
 
+        // Double the delay for each earlier exit in the window.
         let factor = 1_u32.checked_shl(count).unwrap_or(u32::MAX);
         let backoff = Duration::from_millis(rule.backoff_ms).saturating_mul(factor);
         Self::Restart(backoff.min(Self::MAX_BACKOFF))

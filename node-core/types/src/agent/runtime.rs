@@ -26,7 +26,7 @@ pub enum Runtime {
         /// Number of its port on loopback; 0 for an API at `url`.
         #[serde(default)]
         port: u16,
-        /// URL of an API for language models, or of an MCP server; the secret of the agent is the key.
+        /// URL of a language model API or an MCP server. The agent's secret is used as the API key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[ts(optional)]
         url: Option<String>,
@@ -120,8 +120,8 @@ impl Runtime {
     }
 }
 
-/// Returns the path within the agent's files of a program with a relative path, such as `./run` or
-/// `bin/run`; `None` for an absolute path or a bare name.
+/// If `command` is a relative path such as `./run` or `bin/run`, returns it as a path within the
+/// agent's files. Returns `None` for an absolute path, or a bare name such as `python3`.
 #[must_use]
 pub fn relative_program(command: &str) -> Option<&str> {
     if !command.contains('/') || is_absolute_path(command) {

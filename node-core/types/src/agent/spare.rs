@@ -10,7 +10,8 @@ impl AgentSpec {
     ///
     /// Beyond the limits of [`Self::may_overlap`], these agents get no spare:
     /// - Agents with replicas, which stand in for each other.
-    /// - Agents whose clients depend on the instance: at a TCP or MCP port, or with affinity.
+    /// - Agents whose clients must keep talking to the same instance: those with a TCP or MCP port,
+    ///   or with session affinity.
     /// - Model servers and compose projects, which take longer to start than a takeover does.
     /// - Containers with a volume, which holds data.
     /// - Members of a supervision group, whose order of starts is fixed.

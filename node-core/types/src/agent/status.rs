@@ -24,8 +24,9 @@ pub struct AgentStatus {
     pub restarts: u32,
     /// Times of the exits within the window of the restart rule, oldest first.
     pub exit_times: Vec<Wall>,
-    /// Epoch drawn at the latest unexpected exit; zero if the agent never failed. A sibling in the
-    /// supervision group restarts if its own epoch is lower.
+    /// Epoch issued at the agent's latest crash; zero if it never crashed. Other agents in its
+    /// supervision group compare this with their own epoch: if theirs is lower, they started before
+    /// the crash, and restart.
     pub crash_epoch: Epoch,
     pub last_exit: Option<AgentExit>,
     /// Lasting fault of a service of a project, such as "the service db fails its health check".
@@ -34,7 +35,7 @@ pub struct AgentStatus {
     /// `true` while a project waits for a data folder, because one of its images declares a volume.
     #[serde(default)]
     pub needs_data_folder: bool,
-    /// Time for which the containers of a stack run without their node.
+    /// Whether a stack's containers are stopped or keep running if their node fails.
     #[serde(default)]
     pub lease: StackLease,
     /// Time of `last_exit`.

@@ -123,7 +123,7 @@ kinds! {
     InternalError "internal_error" Critical;
     /// This node cannot listen at the TCP port of an agent.
     PortBlocked "port_blocked" Warning;
-    /// A node that may no longer read a secret had its present value.
+/// A node has lost access to a secret, but may still know its current value.
     SecretExposed "secret_exposed" Warning;
     /// A member has made itself an admin, and the user of this node has not confirmed that.
     AdminClaimed "admin_claimed" Warning;
@@ -139,8 +139,8 @@ kinds! {
     ModelCopyFailed "model_copy_failed" Warning;
     /// This node cannot write the names of local models, or its copies of models.
     ModelsNotSaved "models_not_saved" Warning;
-    /// An agent runs on a restarted node that has not heard from the standby, which may have later
-    /// data.
+/// An agent runs on a node that has restarted. Its standby node has not answered since, and may
+/// have taken over and written newer data in the meantime.
     DataUnconfirmed "data_unconfirmed" Notice;
     /// A restore, a put, an import or an export has failed after its client left, or waits for a node.
     OperationFailed "operation_failed" Warning;
@@ -152,9 +152,9 @@ kinds! {
     AgentDiskFull "agent_disk_full" Warning;
     /// A container that Covey did not start can write to the data of a stack.
     ForeignContainer "foreign_container" Critical;
-    /// A stack has continued without its original folders.
+/// A stack has continued on another computer, so the folders on its home computer are stale.
     OriginalsOutdated "originals_outdated" Notice;
-    /// The original folders of a stack have changes that keep it from returning to them.
+/// A stack cannot return to its home computer, because its folders there were changed meanwhile.
     OriginalsEdited "originals_edited" Warning;
     /// A service has a newer image under its tag.
     UpdateAvailable "update_available" Notice;
@@ -178,7 +178,8 @@ impl ProblemKind {
             Self::AgentFailed | Self::AgentRestarting | Self::AgentUnhealthy => {
                 Some(AlertRule::Restarts)
             }
-            // A member reports the fault of its own disk, and each threshold has its own rule.
+            // These would be duplicates: the member with the faulty disk raises an alert itself,
+            // and a threshold already has its own rule.
             Self::NodeDisk | Self::Threshold => None,
             _ => Some(AlertRule::Problem(self)),
         }

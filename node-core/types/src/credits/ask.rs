@@ -1,4 +1,4 @@
-//! Prices of work: the [`Ask`] of a node for one second, and the resulting [`Cost`].
+//! Prices of work: a node's asking price per second ([`Ask`]), and the resulting [`Cost`].
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

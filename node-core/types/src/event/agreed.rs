@@ -42,8 +42,8 @@ pub enum SessionOutcome {
 }
 
 impl EventKind {
-    /// Returns the changed object, if the event follows from the cluster state: the name of a
-    /// primitive, or the number of an auction, a session or a question to people.
+    /// Returns the changed object, if the event follows from the cluster state. Locks, counters and
+    /// the like have their own names, and numbered objects get names such as `auction/7`.
     #[must_use]
     pub fn changed_object(&self) -> Option<Name> {
         match self.base_kind() {
@@ -85,7 +85,7 @@ impl EventKind {
     }
 }
 
-/// Outcome of a generation of a barrier.
+/// Outcome of one *generation* of a barrier, that is, one round of parties waiting for each other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum BarrierOutcome {

@@ -85,6 +85,8 @@ impl EventKind {
     /// Returns the payload with these repeats.
     #[must_use]
     pub fn repeated(self, repeats: &Repeats) -> Self {
+        // The variants have no fields for repeats, so we add them to the JSON text and keep that
+        // text, just as for the unknown fields of a later version.
         let text = serde_json::to_string(&Repeated { payload: &self, repeats }).unwrap_or_default();
         match ExtendedPayload::read(&text, Some(self.clone())) {
             Ok(extended) => Self::Extended(extended),

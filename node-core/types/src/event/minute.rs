@@ -10,16 +10,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Name;
 
-/// Event counts of the current minute, by a clock in nanoseconds.
+/// Event counts of the current minute. The caller supplies the time, in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventBudget {
     /// Start of the minute, in nanoseconds.
     began: u64,
     /// Number of published events of all names.
     published_count: u32,
-    /// Numbers of published and omitted events of each name.
+    /// `(published, omitted)` event counts for each name.
     names: BTreeMap<Name, (u32, u64)>,
-    /// Number of omitted events of names without their own count.
+    /// Number of omitted events whose names first appeared after the total limit was reached. These
+    /// names get no entry in `names`.
     others: u64,
 }
 
@@ -28,8 +29,8 @@ pub struct EventBudget {
 pub enum BudgetVerdict {
     /// Publish the event.
     Recorded,
-    /// Omit the event, and publish the start of the omission: for one name, or for all names
-    /// without their own count.
+    /// Omit the event. It is the first to be omitted this minute, so publish a notice instead. The
+    /// notice is for this name, or with `None` for all names that are not counted separately.
     FirstOmitted(Option<Name>),
     /// Omit the event.
     Omitted,

@@ -60,8 +60,11 @@ impl EventKind {
         }
     }
 
-    /// Returns a key for grouping: one event may stand for several automatic events that differ
-    /// only in agent and measurements. `None` if the event is never grouped.
+    /// Returns a key that is equal for events that may be merged into one; `None` if the event is
+    /// never merged.
+    ///
+    /// For example, when a node starts fifty agents, one event can stand for all of them. The key
+    /// therefore leaves out the agent's name and any measurements.
     #[must_use]
     pub fn group(&self) -> Option<String> {
         let detail = match self {
@@ -83,7 +86,8 @@ impl EventKind {
             | Self::HandOverFailed { to: node, .. }
             | Self::StateRestored { snapshot_node: node, .. }
             | Self::StateLost { snapshot_node: node, .. } => node.to_string(),
-            // Each alert has separate episodes.
+            // Problems of different agents are tracked separately, so here the subject is in the
+            // key.
             Self::ProblemOpened { rule, subject, .. }
             | Self::ProblemEnded { rule, subject, .. } => {
                 format!("{rule:?} {subject:?}")

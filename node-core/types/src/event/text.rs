@@ -1,7 +1,7 @@
 //! JSON text of event payloads, in messages and in the database.
 //!
 //! A payload stays JSON even inside a binary message, so that nodes of different versions can
-//! exchange it. Application events have a fast path, which leaves their body unparsed.
+//! exchange it. Application events (*reports*) have a fast path, which leaves their body unparsed.
 
 use std::fmt;
 
@@ -54,9 +54,12 @@ impl EventKind {
         }
 
         let known_part = match serde_json::from_str::<Self>(text) {
+            // Parsing lost nothing, so there is no need to keep the text.
             Ok(kind) if !is_report && kind.is_all_of(text) => return Ok(kind),
+            // The kind is known, but there are extra fields.
             Ok(kind) => Some(kind),
             Err(error) if is_report => return Err(error),
+            // Presumably an event from a later version.
             Err(_) => None,
         };
 

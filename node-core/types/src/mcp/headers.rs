@@ -10,15 +10,16 @@ use crate::agent::blob;
 /// Code of the error for a request whose headers differ from its body.
 pub const MISMATCH: i64 = -32_020;
 
-/// Key in the schema of an argument whose value names the header for that argument.
+/// Annotation in an argument's JSON Schema. Its value names the header that repeats the argument.
 const HEADER_ANNOTATION: &str = "x-mcp-header";
 /// Prefix of a header value in base64.
 const BASE64_PREFIX: &str = "=?base64?";
 /// Suffix of a header value in base64.
 const BASE64_SUFFIX: &str = "?=";
 
-/// Returns the headers that repeat parts of a request, as names with decoded values. `schema`
-/// returns the JSON Schema of the arguments of a tool.
+/// Returns the headers that repeat parts of a request, as `(name, value)`. The values have not been
+/// passed through [`encode`]. Given a tool's name, `schema` returns the JSON Schema of its
+/// arguments.
 #[must_use]
 pub fn for_request(
     method: &str,

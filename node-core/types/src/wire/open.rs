@@ -79,6 +79,7 @@ pub fn read<'de, T: OpenEnum, D: Deserializer<'de>>(deserializer: D) -> Result<T
         Ok(value) if encodes_to(&value, bytes) => return Ok(value),
         // A value that encodes to other bytes has lost fields of a later version.
         Ok(value) => Some(value),
+        // The variant is from a later version, so we have nothing but the bytes.
         Err(FormatError::Variant(_)) => None,
         Err(error) => return Err(D::Error::custom(error)),
     };

@@ -276,6 +276,7 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> ReadResult<V::Value> {
+        // The head is the variant's index times two, plus one if a body follows.
         let head: u64 = self.number()?;
         let has_body = head & 1 == 1;
         let body = if has_body { self.bytes()? } else { &[] };

@@ -1,7 +1,8 @@
 //! Enums with an internal tag in JSON, which the wire format cannot express.
 //!
-//! Such values are sent and stored as JSON text. They outlive a version (specifications, events),
-//! and in JSON a field of a later version does not make older values unreadable.
+//! An enum with `#[serde(tag = "…")]` needs a self-describing format, so such values are sent and
+//! stored as JSON text. That suits them anyway: specifications and events are kept across upgrades
+//! of Covey, and JSON stays readable when a later version adds fields.
 
 use serde::{Deserialize as _, Deserializer, Serialize, Serializer, de::DeserializeOwned};
 

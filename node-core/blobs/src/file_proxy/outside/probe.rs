@@ -2,7 +2,7 @@
 //!
 //! A probe tells the node what is at a path of the computer: its real location, its owner, its disk
 //! and its size. Only this step follows links. Later operations use the resolved path, and refuse
-//! any link in it (O6).
+//! any link in it (invariant O6 in the crate docs).
 
 use std::{
     fs::File,
@@ -81,11 +81,11 @@ fn open_nearest_folder(root: &File, path: &Path) -> io::Result<File> {
     Err(ErrorKind::NotFound.into())
 }
 
-/// Resolves all links in an absolute path, which need not exist, and adds each link with its owner
-/// to `links`.
+/// Resolves all symbolic links in an absolute path, which need not exist. Adds each link's path and
+/// its owner's user id to `links`.
 ///
-/// This is done by hand, because the system would resolve absolute links inside the proxy's
-/// container.
+/// We cannot leave this to the system. The file proxy runs in a container, where an absolute link
+/// would lead into the container's file system instead of the computer's.
 fn resolve(root: &File, path: &Path, links: &mut Vec<(PathBuf, u32)>) -> io::Result<PathBuf> {
     if !path.is_absolute() {
         return Err(io::Error::other(format!("{} is no absolute path", path.display())));

@@ -1,6 +1,7 @@
 //! Implements `covey job map`, which lists and controls maps.
 //!
-//! A map is a set of jobs that were started together, one for each input.
+//! A map is a set of jobs that were started together, one for each input. A *detached* map keeps
+//! running after the command that started it has exited.
 
 use std::time::Duration;
 

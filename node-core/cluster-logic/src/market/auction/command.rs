@@ -84,7 +84,7 @@ pub enum AuctionOffer {
     Bid(Credits),
     /// Accepts the current price, up to this maximum.
     Accept(Credits),
-    /// Commitment to a sealed bid.
+    /// Hash of a sealed bid. It binds the bidder to an amount without disclosing it.
     Commit([u8; 32]),
     /// Reveals a sealed bid.
     Reveal { amount: Credits, nonce: [u8; 32] },
@@ -121,7 +121,7 @@ pub enum AuctionResponse {
     Offered(Vec<Result<OfferTaken, AuctionError>>),
     /// The phase was ended.
     Proceeded { phase: AuctionPhase },
-    /// The solicitation was recorded.
+    /// The report in [`AuctionCommand::Asked`] was recorded.
     Noted,
 }
 

@@ -10,7 +10,7 @@ use crate::market::{auction::AuctionPhase, ledger};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum AuctionError {
-    /// Ledger error: insufficient credits, or a fenced instance.
+    /// Ledger error, such as too few credits, or a request from an outdated instance of an agent.
     #[error(transparent)]
     Ledger(#[from] ledger::LedgerError),
     /// Unknown auction: the number is invalid, or the auction closed long ago.

@@ -109,7 +109,8 @@ impl AuctionLedger<'_> {
             let captured = self.ledger.capture(self.origin, hold, reason, seller.clone(), price);
             (seller.clone(), captured)
         } else {
-            // A reservation is paid as it is served, so for now the hold only shrinks to the price.
+            // A reservation is paid afterwards, and only for the time in which it was usable. For
+            // now, we just reduce the hold to the price.
             let held_price = price.min(self.held_credits(hold));
             self.replace_hold(hold, held_price);
             (Account::Fees, held_price)

@@ -37,7 +37,7 @@ pub struct Auction {
     pub qualification: AuctionQualification,
     /// `true` if nodes ask their eligible agents for bids.
     pub solicits: bool,
-    /// Solicitations by node.
+    /// Each node's report on the agents that it has asked for bids.
     pub solicitations: Vec<AuctionTally>,
     /// Kind of the auction, with its options and its bids.
     pub rules: Rules,
@@ -76,11 +76,12 @@ pub struct AuctionQualification {
     pub bidders: Vec<Account>,
 }
 
-/// Solicitation by a node.
+/// One node's report on asking its agents for bids.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AuctionTally {
     /// Soliciting node.
     pub node: NodeId,
+    /// Number of agents that were asked.
     pub solicited: u32,
     /// Agents that timed out.
     pub silent: Vec<Name>,
@@ -120,7 +121,8 @@ impl AuctionQualification {
     #[must_use]
     pub fn admits(&self, account: &Account) -> bool {
         let is_invited = self.bidders.is_empty() || self.bidders.contains(account);
-        // Only agents have capabilities. The agent's own node checks the capability itself.
+        // The cluster state does not know an agent's capabilities, so the agent's node checks them.
+        // All we can do here is to rule out users, who have none.
         let may_have_capability = self.capability.is_none() || matches!(account, Account::Agent(_));
         is_invited && may_have_capability
     }

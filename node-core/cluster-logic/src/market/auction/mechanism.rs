@@ -68,8 +68,8 @@ pub trait Mechanism {
     /// Returns the deadline for offers in the current phase.
     fn closes(&self) -> u64;
 
-    /// Returns the deadline of the phase; earlier than [`Self::closes`] if no offer can change the
-    /// result.
+    /// Returns the time from which the phase may be ended. This is normally [`Self::closes`], but
+    /// can be earlier if there is nothing left to wait for, as when all sealed bids are revealed.
     fn due(&self) -> u64 {
         self.closes()
     }
@@ -92,7 +92,7 @@ pub trait Mechanism {
     /// Returns the number of bids.
     fn bids(&self) -> u64;
 
-    /// Returns the unrevealed commitment of `account`.
+    /// Returns the hash of the sealed bid that `account` has yet to reveal, if there is one.
     fn unrevealed_commitment(&self, _account: &Account) -> Option<[u8; 32]> {
         None
     }

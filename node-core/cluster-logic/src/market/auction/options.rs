@@ -38,7 +38,7 @@ pub enum AuctionUnit {
 }
 
 impl AuctionOptionSpec {
-    /// Defines an amount of credits; required without a default.
+    /// Defines an option that is an amount of credits. If `default` is `None`, it is required.
     #[must_use]
     pub const fn credits(name: &'static str, default: Option<u64>, doc: &'static str) -> Self {
         // Zero is valid only for an option whose default is zero.
@@ -48,7 +48,7 @@ impl AuctionOptionSpec {
         Self { name, unit: AuctionUnit::Credits, default, min, max, doc }
     }
 
-    /// Defines a duration.
+    /// Defines an option that is a duration in milliseconds.
     #[must_use]
     pub const fn ms(
         name: &'static str,

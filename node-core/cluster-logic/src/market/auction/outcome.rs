@@ -18,6 +18,7 @@ pub struct AuctionOutcome {
 pub struct Sale {
     pub winner: Account,
     pub bid: Credits,
+    /// Amount to pay. In a second-price auction, it can be less than the bid.
     pub price: Credits,
 }
 

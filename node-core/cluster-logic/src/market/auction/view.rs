@@ -40,17 +40,17 @@ pub struct AuctionView {
     pub qualification: AuctionQualification,
     /// `true` if nodes ask their eligible agents for bids.
     pub solicits: bool,
-    /// Solicitations by node.
+    /// Each node's report on the agents that it has asked for bids.
     pub solicitations: Vec<AuctionTally>,
     /// Sentence that states who wins, and at which price.
     pub rule: String,
-    /// Bids for display; `None` in a list.
+    /// The individual bids; omitted when auctions are listed.
     pub bidding: Option<AuctionBidsView>,
-    /// Outcome of a closed auction; without `payments` in a list.
+    /// Outcome of a closed auction. Its `payments` are omitted when auctions are listed.
     pub outcome: Option<AuctionOutcome>,
     /// Reason of the cancellation.
     pub reason: Option<String>,
-    /// Reservation that is the lot.
+    /// The reserved time that is on sale, if this auction is for a reservation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub reservation: Option<ReservationTerms>,
@@ -68,7 +68,7 @@ pub enum AuctionBidsView {
         increment: Credits,
         /// Price for an immediate purchase.
         buy_now: Option<Credits>,
-        /// Number of extensions.
+        /// Number of times that a late bid has extended the deadline.
         extended: u64,
         /// Most recent bids, newest first.
         rows: Vec<BidRow>,

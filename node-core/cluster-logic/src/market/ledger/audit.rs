@@ -1,7 +1,7 @@
 //! Audit of the ledger: recomputes balances from the kept postings.
 //!
-//! An audit changes nothing. It checks that credits are conserved ($1), and that the escrow account
-//! covers exactly the open holds ($2), and lists every inconsistency that it finds.
+//! An audit changes nothing. It checks that no credits have appeared or vanished, and that the
+//! escrow account contains exactly the credits on hold (invariants $1 and $2 in `market`).
 
 use std::collections::BTreeMap;
 
@@ -75,8 +75,7 @@ struct TaskAmounts {
 }
 
 impl Ledger {
-    /// Recomputes every balance from the carried-forward sums and the kept postings, and checks the
-    /// invariants $1 and $2.
+    /// Recomputes every balance from the postings, checks the totals, and lists each inconsistency.
     #[must_use]
     pub fn audit(&self) -> LedgerAudit {
         let mut faults = Vec::new();
@@ -91,13 +90,13 @@ impl Ledger {
             }
         }
 
-        // $1: every posting takes from one account what it gives to another.
+        // Every posting takes from one account what it gives to another, so the sum must be zero.
         let sum = self.accounts.values().map(|state| state.balance).fold(0, i64::saturating_add);
         if sum != 0 {
             faults.push(LedgerFault::Sum { sum });
         }
 
-        // $2: the escrow account contains the credits on hold, and nothing else.
+        // The escrow account contains the credits on hold, and nothing else.
         let escrow = self.balance(&Account::Escrow);
         let held =
             self.holds.values().map(|hold| hold.amount.signed()).fold(0, i64::saturating_add);
@@ -122,7 +121,8 @@ impl Ledger {
         }
     }
 
-    /// Returns the inconsistencies of task holds, given the prices of all open paid tasks.
+    /// Checks that each paid task has its price on hold. `prices` has the id and the price of every
+    /// open paid task.
     #[must_use]
     pub fn audit_tasks(
         &self,
@@ -152,6 +152,7 @@ impl Ledger {
 
     /// Returns the balance that each account should have according to its postings.
     fn recompute_balances(&self) -> BTreeMap<&Account, i64> {
+        // Start from the sum of the old postings that are no longer kept.
         let mut balances: BTreeMap<&Account, i64> =
             self.accounts.iter().map(|(account, state)| (account, state.forward)).collect();
 

@@ -12,7 +12,8 @@ pub struct AccountBalance {
     pub(super) forward: i64,
     /// Number of kept postings of this account.
     pub(super) posting_count: u32,
-    /// Latest instance that acted for the agent.
+    /// For an agent's account, the newest instance of the agent that has used it. Requests from
+    /// older instances are refused.
     pub(super) instance: Option<AccountInstance>,
 }
 

@@ -1,4 +1,7 @@
 //! Ledger commands and their responses.
+//!
+//! A *hold* works like a card pre-authorisation: it sets the payer's credits aside for a
+//! *beneficiary*, who can then *capture* (collect) them or *release* them back to the payer.
 
 use std::time::Duration;
 
@@ -36,7 +39,7 @@ pub enum LedgerCommand {
         /// Beneficiary.
         by: Party,
     },
-    /// Releases an expired hold; proposed by its steward.
+    /// Releases an expired hold. One selected member proposes this once the deadline has passed.
     Expire { hold: u64 },
 }
 

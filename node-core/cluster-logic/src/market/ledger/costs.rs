@@ -46,7 +46,7 @@ impl Ledger {
     /// Returns the payments since `since`, summed by account and purpose.
     ///
     /// The payer of held credits is the account that placed the hold. A payment is omitted if the
-    /// posting of its hold is no longer kept.
+    /// posting that created its hold has been evicted, because the payer is then unknown.
     #[must_use]
     pub fn costs(&self, since: Wall) -> Vec<CostView> {
         let mut payer_by_hold: BTreeMap<u64, &Account> = BTreeMap::new();

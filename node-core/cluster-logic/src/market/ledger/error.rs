@@ -32,7 +32,7 @@ pub enum LedgerError {
     /// Payer and recipient are equal.
     #[error("payer and recipient are both {account}")]
     SameAccount { account: Account },
-    /// The proposal comes from a fenced instance: a later instance has acted.
+    /// The request comes from an outdated instance of the agent; a newer one has used the account.
     #[error("the request is from an earlier instance of {agent}")]
     StaleInstance { agent: Name },
     /// The instance runs on another node.

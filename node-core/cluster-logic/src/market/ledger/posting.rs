@@ -4,8 +4,8 @@ use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Posting between two accounts. Credits are a liability of the cluster: the payer is debited, and
-/// the recipient credited.
+/// Record of credits moving from one account to another. As on a bank statement, the payer is
+/// *debited* and the recipient is *credited*.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Posting {
     /// Number of the posting, from 1, without gaps.
@@ -47,7 +47,7 @@ pub enum PostingReason {
     Captured(u64),
     /// Credits were released from a hold.
     Released(u64),
-    /// Credits of a hold were forfeited for a broken rule.
+    /// A deposit was forfeited, because its sealed bid was not revealed or could not be paid.
     Forfeited(u64),
 }
 

@@ -62,8 +62,8 @@ pub struct StatementLine {
 }
 
 impl Ledger {
-    /// Returns a statement with the newest `limit` postings at `clock`; older postings are part of
-    /// `brought_forward`.
+    /// Returns a statement with the account's newest `limit` postings; older ones are summed up in
+    /// `brought_forward`. The Raft time `clock` is used to show how long each hold has left.
     #[must_use]
     pub fn statement(&self, account: &Account, limit: usize, clock: u64) -> Statement {
         let balance = self.balance(account);

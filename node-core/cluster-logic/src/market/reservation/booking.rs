@@ -1,8 +1,8 @@
 //! Sale of a reservation, and the metering of the time that was served.
 //!
 //! A user who wins time at auction pays only for the part that is *served*, in which the computer
-//! or model is available ($6). One member, the steward of the reservation, reports the availability
-//! at intervals, and a `Booking` adds up the time between good reports.
+//! or model is available. One member, the reservation's *steward*, reports the availability at
+//! intervals. A `Booking` adds up the time between consecutive reports that say "available".
 
 use std::time::Duration;
 
@@ -11,24 +11,24 @@ use serde::{Deserialize, Serialize};
 
 use super::ReservationTerms;
 
-/// Number of reports in a span. The start and the end of an outage are thus each measured to within
-/// a hundredth of the price.
+/// Number of reports to aim for during a reservation. One interval is then worth 1% of the price,
+/// which bounds the error at the start and at the end of an outage.
 const REPORTS_PER_SPAN: u64 = 100;
 /// Minimum interval between two reports, in milliseconds.
 const MIN_REPORT_INTERVAL_MS: u64 = 1_000;
 /// Maximum interval between two reports, in milliseconds.
 const MAX_REPORT_INTERVAL_MS: u64 = 60_000;
-/// Delay of a report that still counts as no outage. Replacing a lost steward and a lost leader
-/// takes less time.
+/// A report that is later than this counts as an outage. A shorter delay may just mean that the
+/// steward or the Raft leader had to be replaced.
 const MAX_REPORT_DELAY: Duration = Duration::from_secs(30);
 
 /// Price of a sold reservation, and the time that was served so far.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Booking {
     pub(super) price: Credits,
-    /// Number of the hold of the price.
+    /// Number of the ledger hold that contains the price.
     pub(super) hold: u64,
-    /// End of the part of the span that is accounted for.
+    /// Time up to which the reservation has been counted as either served or not.
     metered_until: Wall,
     /// Time before `metered_until` that the holder has to pay for.
     served_ms: u64,
@@ -37,8 +37,8 @@ pub(super) struct Booking {
 }
 
 impl Booking {
-    /// Creates the booking for a sale at the time `at`. A part of the span before the sale is not
-    /// served.
+    /// Creates the booking for a sale at the time `at`. If the span has already begun, the part
+    /// before the sale is not charged.
     pub(super) fn new(terms: &ReservationTerms, price: Credits, hold: u64, at: Wall) -> Self {
         let metered_until = at.max(terms.start).min(terms.end);
         Self { price, hold, metered_until, served_ms: 0, was_available: true }
@@ -64,9 +64,11 @@ impl Booking {
         self.was_available = is_available;
     }
 
-    /// Accounts for the rest of the span, which the holder gives up. Half of it is paid unless the
-    /// target is unavailable. With a full refund a high bid would oust a rival at no cost, and
-    /// without any, nobody would give time back.
+    /// Charges for the rest of the span when the holder gives it up: half of it, or nothing if the
+    /// target is unavailable.
+    ///
+    /// With a full refund, a user could outbid a rival and then back out at no cost. With no
+    /// refund, nobody would have a reason to give unused time back.
     pub(super) fn give_up(&mut self, terms: &ReservationTerms) {
         let halfway = Wall(self.metered_until.0.midpoint(terms.end.0));
         self.advance(halfway, self.was_available);

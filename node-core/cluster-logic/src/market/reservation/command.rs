@@ -17,34 +17,36 @@ use crate::market::Auctions;
 pub enum ReservationCommand {
     /// Reserves the parts of a span that nobody holds, and contests the others; for operators.
     Reserve(ReservationRequest),
-    /// Reports the availability of the target at the time of the entry; proposed by the steward. A
-    /// report also ends an overdue contest, and the reservation after its span.
+    /// Reports whether the target is available right now; proposed by the steward. Applying a
+    /// report also closes overdue contests, and ends the reservation if its time is over.
     Report { reservation: u64, is_available: bool },
-    /// Ends a reservation for its holder, who pays for half of the rest.
+    /// Ends a reservation at its holder's request. If it has a price, the remaining time costs
+    /// half.
     Release { reservation: u64 },
     /// Ends the reservation of a holder that has left the cluster; for operators. The proposing
     /// node checks the membership.
     Cancel { reservation: u64 },
 }
 
-/// Span of a target that the user of the proposing node wants.
+/// Request by the proposing node's user to reserve a target for a span of time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReservationRequest {
     pub target: ReservationTarget,
-    /// Start of the span; `None` for the time of the entry.
+    /// Start of the span; `None` means now.
     pub start: Option<Wall>,
     pub length: Duration,
     /// Description of the lot, should there be an auction.
     pub lot: String,
-    /// Bid for time that others hold, and limit up to which the user's own time is defended.
-    /// `None` opens a contest with the lowest bid, and leaves the limit as it is.
+    /// Credits that the time is worth to the user. They are bid for time that others hold. For the
+    /// user's own time, they become the limit for automatic counter-bids. With `None`, a new
+    /// contest opens with the minimum bid, and the limit stays as it is.
     pub bid: Option<Credits>,
 }
 
 impl ReservationRequest {
     /// Minimum length of a span.
     const MIN_LENGTH: Duration = Duration::from_secs(1);
-    /// Maximum length of a span, and of all future time that one user holds of a target.
+    /// Maximum length of a span. It also limits a user's total future time on one target.
     pub(super) const MAX_LENGTH: Duration = Duration::from_hours(7 * 24);
     /// Maximum length of the name of a model, in bytes.
     const MAX_MODEL_BYTES: usize = 200;
@@ -71,7 +73,7 @@ impl ReservationRequest {
 }
 
 impl ReservationCommand {
-    /// Returns the key of the steward that alone may propose the command.
+    /// If only a steward may propose this command, returns the key that selects that steward.
     #[must_use]
     pub fn steward_key(&self) -> Option<String> {
         match self {

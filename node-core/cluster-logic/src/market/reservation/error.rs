@@ -23,7 +23,8 @@ pub enum ReservationError {
     /// The user has contested the same reservation near that time: choose another time.
     #[error("you have contested that reservation already")]
     Repeated { reservation: u64 },
-    /// Another user holds the span, which is too near for a contest: ask for more, or later.
+    /// Another user holds the time, and it would be over before an auction for it ends: ask for a
+    /// longer or a later span.
     #[error("the time that you ask for would be over before an auction ends")]
     TooSoon { reservation: u64 },
     /// The reservation has ended, or never existed.

@@ -1,9 +1,9 @@
 //! State machine of reservations.
 //!
 //! A reservation gives one user, its *holder*, a computer or a model for a span of time. Time that
-//! was reserved for free can be *contested* by another user, which opens an auction for it. This
-//! file follows those auctions, hands the time to the winner, and settles the price when a
-//! reservation ends. New requests are handled in `request.rs`.
+//! cost nothing (a *free* reservation) can be *contested* by another user, which opens an auction
+//! with the disputed time as its *lot*. This file reacts to those auctions, hands the time to the
+//! winner, and settles the price when a reservation ends. New requests are handled in `request.rs`.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -23,7 +23,7 @@ use crate::market::{
 /// Replicated state: reservations, their contests, and the most recently ended reservations.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reservations {
-    /// Present and future reservations by number.
+    /// Running and future reservations by number.
     pub(super) current: BTreeMap<u64, Reservation>,
     /// Ended reservations, oldest first.
     ended: VecDeque<ReservationView>,
@@ -33,7 +33,8 @@ pub struct Reservations {
     /// Open contests by the number of their auction. Each lot lies within one free reservation.
     #[serde(default)]
     pub(super) contests: BTreeMap<u64, Contest>,
-    /// Contests that the holder has won, while their truce lasts.
+    /// Contests that the holder has won. They are kept for their *truce*, the hours around the lot
+    /// that the same challenger may not contest again.
     #[serde(default)]
     pub(super) defended: Vec<Contest>,
 }
@@ -43,13 +44,13 @@ pub struct Reservations {
 pub(super) struct Reservation {
     pub(super) terms: ReservationTerms,
     pub(super) holder: NodeId,
-    /// Highest bid that is placed for the holder in a contest.
+    /// If the time is contested, we counter-bid for the holder automatically up to this amount.
     pub(super) limit: Credits,
     /// Price and metering of time that was won at auction; `None` for time that was free.
     pub(super) booking: Option<Booking>,
 }
 
-/// One entry of the log, with the other parts of the state that it may change.
+/// Context for applying one log entry: who proposed it, and the other state that it may change.
 pub(in crate::market) struct Transaction<'a> {
     pub(in crate::market) auctions: &'a mut Auctions,
     pub(in crate::market) ledger: &'a mut Ledger,
@@ -70,7 +71,8 @@ impl Transaction<'_> {
 }
 
 impl Reservations {
-    /// Maximum number of present and future reservations. Each request to a model scans them.
+    /// Maximum number of running and future reservations. It is low because every request to a
+    /// model scans them.
     pub const CAPACITY: usize = 500;
     /// Number of ended reservations that are kept.
     pub const MAX_ENDED: usize = 200;
@@ -97,12 +99,12 @@ impl Reservations {
         active
     }
 
-    /// Returns the auction and the present holder of each open contest.
+    /// Returns the auction's number and the defending holder for each open contest.
     pub fn contested(&self) -> impl Iterator<Item = (u64, NodeId)> {
         self.contests.iter().map(|(auction, contest)| (*auction, contest.holder))
     }
 
-    /// Returns the time of the next report for each reservation.
+    /// Returns each reservation with the time at which its next availability report is due.
     #[must_use]
     pub fn schedule(&self) -> Vec<(Wall, ReservationView)> {
         let mut schedule = Vec::new();
@@ -182,8 +184,9 @@ impl Reservations {
         Ok(MarketResponse::Recorded)
     }
 
-    /// Follows a change of an auction: answers a rival's bid up to the holder's limit, or hands the
-    /// lot to the winner.
+    /// Reacts to a change in an auction, if that auction is a contest. While it is open, this
+    /// counters a rival's bid up to the holder's limit. Once it has closed, the lot goes to the
+    /// winner.
     pub(in crate::market) fn follow_auction(
         &mut self,
         transaction: &mut Transaction<'_>,
@@ -198,7 +201,8 @@ impl Reservations {
             return;
         }
 
-        // The answer is part of the rival's entry, so the holder's computer need not be on.
+        // The counter-bid is made in the same log entry as the rival's bid, so it works even while
+        // the holder's computer is off.
         if let Some(open) = transaction.auctions.get(auction)
             && let Some(min_bid) = open.rules.mechanism().current_price(transaction.origin.clock)
             && min_bid <= held.limit
@@ -238,7 +242,8 @@ impl Reservations {
     fn award(&mut self, transaction: &Transaction<'_>, auction: u64, number: u64) {
         let Some(contest) = self.contests.remove(&auction) else { return };
 
-        // The price is the only hold that outlasts an auction.
+        // The losing bids were refunded, so the auction's only remaining hold is the winner's
+        // price.
         let end = CreditHoldEnd::Auction(auction);
         let price_hold = transaction.ledger.holds().find(|(_, hold)| hold.end == end);
         let Some((hold, price)) = price_hold else { return };
@@ -296,8 +301,9 @@ impl Reservations {
         Ok(())
     }
 
-    /// Ends a reservation before its time. Its contests are called off, and each lot goes for free
-    /// to the rival who leads, or else to the challenger.
+    /// Ends a reservation before its time. Its contests are called off, because the holder no
+    /// longer wants the time. Each lot goes at no cost to the leading bidder, or to the original
+    /// challenger if the holder was leading.
     fn end_early(
         &mut self,
         transaction: &mut Transaction<'_>,
@@ -343,6 +349,7 @@ impl Reservations {
             refund = Some(booking.price.saturating_sub(paid));
         }
 
+        // Take the opportunity to forget the truces that are over.
         self.defended.retain(|contest| contest.truce.end > origin.at);
 
         self.ended.push_back(ReservationView { phase, refund, ..view });

@@ -1,4 +1,4 @@
-//! Target and span of a reservation, and the rule that keeps out requests to models.
+//! What a reservation covers: its *target*, a computer or a model, and its *span* of time.
 //!
 //! A span is a half-open interval of wall-clock time, so one reservation may start at the very
 //! moment at which another ends. The gateway asks [`blocking`] whether a reservation keeps a caller
@@ -30,7 +30,7 @@ pub struct ReservationTerms {
     pub end: Wall,
 }
 
-/// Reservation during its span.
+/// Reservation that is in force right now.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ActiveReservation {
     pub target: ReservationTarget,
@@ -65,7 +65,7 @@ impl ReservationTerms {
         self.end.since(self.start)
     }
 
-    /// Returns `true` if both terms claim the same target at some time.
+    /// Returns `true` if both have the same target, and their spans overlap.
     pub(super) fn overlaps(&self, other: &Self) -> bool {
         self.start < other.end && other.start < self.end && self.target.is_same(&other.target)
     }
@@ -95,7 +95,7 @@ pub(super) fn after(time: Wall, span: Duration) -> Wall {
     Wall(time.0.saturating_add(span.saturating_millis()))
 }
 
-/// Returns the reservation that keeps `account` from `model` on the computer `node`.
+/// Returns the reservation that forbids `account` to use `model` on the computer `node`, if any.
 ///
 /// The reservation of a computer covers all models there, and takes precedence over the reservation
 /// of a model.

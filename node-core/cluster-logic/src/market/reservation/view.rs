@@ -15,7 +15,8 @@ pub struct ReservationView {
     pub phase: ReservationPhase,
     /// Node whose user holds the reservation.
     pub holder: NodeId,
-    /// Price of the whole span; `None` for time that was free, and can be contested.
+    /// Price of the whole span; `None` if it cost nothing, in which case others can still bid for
+    /// it.
     pub price: Option<Credits>,
     /// Part of the price that was returned; `None` before the end.
     pub refund: Option<Credits>,

@@ -1,8 +1,8 @@
 //! Vote: each participant has one ballot, and an option with enough ballots wins.
 //!
 //! The vote has a single round, and may end early once the missing ballots cannot change the winner
-//! (K4). If people take part, models and agents are *advisers*: their ballots are shown, but not
-//! counted. All other participants are the *voters*.
+//! (invariant K4 in `sessions`). If people take part, models and agents are *advisers*: their
+//! ballots are shown, but not counted. The participants whose ballots count are the *voters*.
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
@@ -18,10 +18,11 @@ use crate::sessions::{
 
 /// Run of a vote.
 ///
-/// The required number of ballots refers to all voters, including those without a response.
-/// An abstention is a response for no option.
+/// The number of ballots needed to win is computed from all voters, including those that abstain or
+/// don't respond. With five voters, a majority is three, even if only three of them vote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Vote {
+    /// Choices on the ballot, such as "approve" and "reject".
     options: Vec<String>,
     rule: VoteRule,
     /// `true` if the option listed first wins a tie.
@@ -147,7 +148,8 @@ impl Protocol for Vote {
             early: options.text("early") == "yes",
             agents: table.agents.to_vec(),
             ballots: vec![None; table.agents.len()],
-            // Unanimity lets a model or an agent block a decision, but never make one.
+            // In a unanimous vote, models and agents cannot outvote a person. So their ballots
+            // count too, which lets them block a decision, but never make one.
             advisers: if rule == VoteRule::Unanimous { Vec::new() } else { table.advisers() },
         })
     }
@@ -303,7 +305,7 @@ impl Vote {
         true
     }
 
-    /// Sorts the voters that did not vote for the option `leader` by what they did instead.
+    /// Groups the voters that did not vote for the leading option by what they did instead.
     fn non_supporters(&self, leader: Option<usize>) -> NonSupporters<'_> {
         let mut voters = NonSupporters::default();
         for (index, (agent, ballot)) in self.agents.iter().zip(&self.ballots).enumerate() {

@@ -1,13 +1,14 @@
-//! Strategy that selects the agent with the lowest ask.
+//! Strategy that selects the cheapest agent.
 //!
-//! This is a reverse auction over standing, sealed asks, at the second price (Vickrey,
+//! Each node names a price per second of work. Together with an agent's speed and backlog, that
+//! gives the agent's price for one more task, its *ask*. The lowest ask wins, but is paid the
+//! second-lowest, so a node gains nothing by asking for more than its cost (Vickrey,
 //! *Counterspeculation, Auctions, and Competitive Sealed Tenders*, Journal of Finance 1961, section
-//! II). The agent with the lowest ask gets the task, and is paid the next higher ask, so a node
-//! gains nothing by asking for more than its cost.
+//! II).
 //!
-//! The bidders are nodes, so the next higher ask is the lowest one of another node. The maximum
-//! price of the task acts as a further bidder: it is the price if no other node asks for less, and
-//! it excludes higher asks.
+//! Agents on the same node don't compete, so the second-lowest ask must come from another node. The
+//! payment never exceeds the task's maximum price. For example, with asks of 3 and 5, the first
+//! agent wins and is paid 5, or 4 if that is the maximum. With a maximum of 2, nobody wins.
 
 use covey_types::{credits::Cost, ids::NodeId};
 
@@ -23,8 +24,8 @@ pub(super) const ABOUT: &str = "Picks the lowest ask for the expected duration, 
 pub(super) struct Chooser {
     /// Agents with a measured speed.
     asks: RankedSlots<AskRank>,
-    /// Agents without a measured speed. Each gets one task before any other agent, and no second
-    /// task until the first has ended.
+    /// Agents that have no ask yet, because their speed is unknown. To measure it, we give each of
+    /// them one task ahead of all other agents.
     unmeasured: RankedSlots<UnmeasuredRank>,
     /// Node of each slot.
     nodes: Vec<Option<NodeId>>,
@@ -35,7 +36,7 @@ pub(super) struct Chooser {
 struct AskRank {
     /// Price of one more task.
     task_price: Cost,
-    /// Number of the agent's last choice, so that equal agents take turns.
+    /// When the agent was last chosen, so that equal agents take turns.
     turn: u64,
 }
 

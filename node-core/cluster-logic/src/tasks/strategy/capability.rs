@@ -17,7 +17,7 @@ pub(super) struct Chooser {
 struct Rank {
     extra_capabilities: u32,
     in_flight: u32,
-    /// Number of the agent's last choice, so that equal agents take turns.
+    /// When the agent was last chosen, so that equal agents take turns.
     turn: u64,
 }
 

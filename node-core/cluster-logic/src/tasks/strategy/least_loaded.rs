@@ -18,7 +18,7 @@ const MEMORY_PERCENT_WEIGHT: u64 = 2;
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
-    /// Agents ranked by weighted load, then by last choice.
+    /// Agents ranked by `(load, turn)`: with equal loads, the least recently chosen agent wins.
     order: RankedSlots<(u64, u64)>,
 }
 

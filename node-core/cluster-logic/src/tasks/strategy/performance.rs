@@ -1,8 +1,9 @@
 //! Strategy that distributes tasks in proportion to the speed of the agents.
 //!
-//! Stride scheduling (Waldspurger, Weihl, 1995, section 2): each task advances the pass of its
-//! agent by the latency of the agent, and the agent with the lowest pass is next. Each share is
-//! therefore proportional to speed, and equal agents get equal shares.
+//! This is stride scheduling (Waldspurger, Weihl, 1995, section 2). For each agent, we keep a
+//! running total of the time that its tasks are expected to take, called its *pass*. The agent with
+//! the lowest pass gets the next task, and its pass then grows by its latency, the *stride*. An
+//! agent that is twice as fast thus gets twice as many tasks.
 
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
@@ -14,10 +15,10 @@ pub(super) struct Chooser {
     order: RankedSlots<Rank>,
     /// Measured latencies in microseconds.
     latencies: RankedSlots<u64>,
-    /// Pass of each agent in microseconds of work; kept while the agent takes no tasks.
+    /// Pass of each slot in microseconds of work. It is kept while the agent is withdrawn.
     passes: Vec<u64>,
-    /// Pass of the last chosen agent. A new agent starts with this pass, so that it does not get
-    /// all tasks until it has caught up.
+    /// Pass of the last chosen agent, which a new agent starts with. If the new agent started at
+    /// zero, it would get every task until it had caught up with the others.
     global_pass: u64,
 }
 
@@ -27,7 +28,7 @@ struct Rank {
     /// Whether the agent waits behind all measured agents, because its first task has not ended.
     is_ranked_last: bool,
     pass: u64,
-    /// Number of the agent's last choice, so that equal agents take turns.
+    /// When the agent was last chosen, so that equal agents take turns.
     turn: u64,
 }
 

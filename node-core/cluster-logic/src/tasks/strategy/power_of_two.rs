@@ -1,19 +1,21 @@
 //! Strategy that selects the less loaded of two random agents.
 //!
-//! Mitzenmacher, *The power of two choices in randomized load balancing* (2001), section 2; the
-//! cost is latency times tasks in flight, as in Finagle's balancer with peak EWMA.
+//! See Mitzenmacher, *The power of two choices in randomized load balancing* (2001), section 2. As
+//! in Finagle's balancer, the two agents are compared by their *cost*: the recent latency times the
+//! number of tasks in flight, including the new task.
 
 use super::{CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
 pub(super) const ABOUT: &str = "Picks the less busy of two random agents.";
 
 /// Cost of an agent without a measured latency while its first task is in flight, in microseconds.
-/// The value exceeds any measured cost, so a new agent gets only one task at first.
+/// The value exceeds any measured cost, so a new agent gets only one task at first. It is below
+/// `u64::MAX` so that the number of tasks in flight can still be added to it.
 const UNMEASURED_COST: u64 = u64::MAX / (1 << 24);
 
 /// Draws both candidates from a shuffled deck that holds each agent once, so no agent is overlooked
-/// for long. With 50 equal agents and 60 tasks in flight, independent draws gave one agent 26 of
-/// 1,000 tasks, and the deck 22.
+/// for long. This spreads tasks more evenly than independent draws. In a trial with 1,000 tasks, 60
+/// at a time, on 50 equal agents, the busiest agent got 22 tasks instead of 26.
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
     /// Available agents, unordered.
@@ -39,7 +41,7 @@ struct LoadRank {
     cost: u64,
     /// Number of tasks that the agent has had.
     assigned: u64,
-    /// Number of the agent's last choice, so that equal agents take turns.
+    /// When the agent was last chosen, so that equal agents take turns.
     turn: u64,
 }
 

@@ -256,7 +256,7 @@ impl World {
         }
     }
 
-    /// Stores the effect under the key unless one exists, as `docs/tasks.md` requires of an agent.
+    /// Stores the effect under the key unless one exists, as `docs/how-to/queue-tasks.md` advises.
     fn store_effect(&mut self, (name, key): &(Name, String)) -> String {
         let effect = self.effects.entry(key.clone()).or_insert_with(|| format!("\"{name}\""));
         effect.clone()

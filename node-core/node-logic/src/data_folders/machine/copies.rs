@@ -3,6 +3,9 @@
 //! The *standby* is the member that keeps a copy ready for a takeover. It may have taken over while
 //! this node was down, so the catalog remembers it across a restart, and the folder is only
 //! *provisional* until the standby has been heard from (invariant D5 of `data_folders`).
+//!
+//! The *head* is the snapshot that the agent continues from, and its *keepers* are the two nodes
+//! that are meant to store it. `Lineage::present` lists the members that are online.
 
 use covey_types::agent::{AgentPhase, Catalog, Confirmation, DataOperation};
 
@@ -21,7 +24,9 @@ impl Evaluation<'_> {
         let head = self.lineage.head()?;
         let mut copies = catalog.copies.clone();
 
-        // The entry of an absent node stays for as long as that node is a member.
+        // Note which writer produced each member's copy. A version vector drops old writers, but
+        // keeps these, so that the copy is still recognized as an ancestor much later. For the same
+        // reason, an offline node keeps its entry for as long as it is a member.
         copies.writers.retain(|node, _| self.view.roster.role(*node).is_some());
         for (node, record) in self.lineage.present().filter(|(node, _)| *node != self.me) {
             let copy = record.tips.iter().find(|tip| head.version.descends_from(&tip.version));
@@ -30,8 +35,8 @@ impl Evaluation<'_> {
             }
         }
 
-        // Only the standby from before a restart can report a takeover, so it is not replaced while
-        // the confirmation is pending.
+        // After a restart, this node needs to hear from the standby that it had before, because
+        // that is the node that may have taken over. No new standby is chosen until then.
         if catalog.folder.as_ref().is_none_or(|folder| !folder.confirmation.is_pending()) {
             let desired = self.desired.as_ref()?;
             let keepers = keepers(head, desired, &self.lineage, self.candidates, self.view);
@@ -41,7 +46,8 @@ impl Evaluation<'_> {
                 .chain(copies.standby)
                 .find(|node| copies.writers.contains_key(node));
 
-            // A keeper may complete its first copy and take over before this node hears of it.
+            // If no keeper is known to have a copy, name one anyway. It could finish its first copy
+            // and take over before this node hears of that.
             let newcomer = keepers.iter().copied().find(|node| *node != self.me);
             copies.standby = standby_with_copy.or(newcomer);
         }
@@ -73,13 +79,15 @@ impl Evaluation<'_> {
         out.effect(Effect::Data { name: self.name.clone(), operation });
     }
 
-    /// Returns the operation that confirms the folder after a restart of this node, or that ends
-    /// its provisional time.
+    /// Returns the operation that confirms a provisional folder, once it is clear that the standby
+    /// has not taken over. If the standby stays offline too long, the operation marks the
+    /// confirmation as overdue instead.
     pub(super) fn confirm_folder(&self, local: &mut LocalData) -> Option<DataOperation> {
         let folder = local.catalog.folder.as_ref()?;
         let lineage = &self.lineage;
 
-        // A folder that has to yield stays provisional up to its last snapshot.
+        // If another node has taken over or has newer data, the folder must not be confirmed. Its
+        // snapshots, including the final one, then stay provisional and yield to the other node's.
         let is_latest = lineage.holder()?.node == self.me
             && lineage.head().is_none_or(|head| folder.version.descends_from(&head.version));
         if folder.confirmation == Confirmation::Confirmed || !is_latest {

@@ -27,6 +27,8 @@ impl SnapshotCopies {
             .collect();
 
         for (name, version) in versions {
+            // A snapshot is obsolete if its agent was removed, no longer keeps a state, or has been
+            // restarted from scratch in a later generation.
             let is_current = desired_state(view.gossip, &name).is_some_and(|desired| {
                 desired.spec.handoff.state && version.generation >= desired.intent.generation
             });

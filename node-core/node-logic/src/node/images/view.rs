@@ -13,17 +13,17 @@ use ts_rs::TS;
 pub struct ImagesView {
     pub services: Vec<ServiceImageView>,
     pub mode: UpdateMode,
-    /// Time of the latest look for newer images; `None` if the present images had none.
+    /// Time of the latest check for newer images; `None` if the current images were never checked.
     pub checked: Option<Wall>,
-    /// Reason why that look left a service unchecked.
+    /// Reason why that check failed for a service.
     pub error: Option<String>,
     /// Computer that would install an automatic update now.
     pub updater: Option<NodeId>,
-    /// Places that no rollback restores.
+    /// Storage that snapshots do not cover, so that a rollback cannot restore it.
     pub unprotected: Vec<UnprotectedPlace>,
-    /// Those of them that need the consent of a person before an automatic update.
+    /// The part of `unprotected` that blocks automatic updates until a person accepts the risk.
     pub obstacles: Vec<UnprotectedPlace>,
-    /// Way back from the latest change of images, for a week.
+    /// Rollback that undoes the latest change of images; available for a week.
     pub undo: Option<UndoView>,
 }
 
@@ -50,7 +50,7 @@ pub enum ImageState {
     Available,
     /// The newer image has failed or was undone. Only a person installs it.
     Skipped,
-    /// The image is on trial.
+    /// The image was just installed, and has yet to prove that it starts and keeps running.
     Updating,
 }
 
@@ -63,7 +63,7 @@ pub struct UndoView {
     pub services: Vec<String>,
     /// Time of the update. A rollback with data sets aside all later writes.
     pub at: Wall,
-    /// `true` if the agent has data, which returns too.
+    /// `true` if the agent has data, which is rolled back too.
     pub with_data: bool,
     /// `true` if the agent was also changed in other ways, which are undone too.
     pub undoes_edits: bool,

@@ -1,7 +1,7 @@
 //! Host names and port numbers that two agents claim.
 //!
-//! A start refuses an address that is taken. But computers that are apart, or two clusters before
-//! they join, can each give away the same address.
+//! Normally, starting an agent fails if its address is taken. But the two sides of a network
+//! partition, or two clusters that later merge, can each give the same address to an agent.
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Problems of values that this node has measured beyond their thresholds.
 //!
-//! The shell reports a *breach* for each value, such as the CPU load or an error rate, that has
+//! `covey-node` reports a *breach* for each value, such as the CPU load or an error rate, that has
 //! stayed beyond its limit. A breach becomes a problem unless it is only the symptom of an outage,
 //! which has a problem of its own.
 
@@ -19,7 +19,7 @@ use crate::{
     supervision::desired_state,
 };
 
-/// Time that gateways take to report their counts, and the node to evaluate them, with a reserve.
+/// Generous bound on the time until a failed call has been reported by its gateway and evaluated.
 const REPORT_DELAY: Duration = Duration::from_secs(30);
 
 impl Node {
@@ -32,7 +32,7 @@ impl Node {
         }
     }
 
-    /// Words a breach; `None` if it does not apply any more, or follows from an outage.
+    /// Turns a breach into a problem; `None` if it no longer applies, or follows from an outage.
     fn threshold_problem(&self, breach: &Breach) -> Option<ProblemView> {
         let Breach { rule, subject, since, value } = breach;
         let name = self.subject_name(subject);
@@ -64,7 +64,7 @@ impl Node {
         }
 
         if *rule == AlertRule::Restarts {
-            // A move, or a restart by a person, is a fresh start.
+            // The crashes no longer matter once the agent has moved, or a person has restarted it.
             if host != self.me || status.restarts == 0 {
                 return None;
             }
@@ -112,7 +112,8 @@ fn explains(problem: &ProblemView, breach: &Breach) -> bool {
     problem.subject == breach.subject && (rule == breach.rule || is_cause)
 }
 
-/// Returns `true` for a rule that every outage of an agent breaches.
+/// Returns `true` for the rules that an agent's outage triggers as a side effect: its calls fail,
+/// and its messages pile up.
 pub(super) fn is_symptom(rule: AlertRule) -> bool {
     matches!(rule, AlertRule::Errors | AlertRule::Mailbox)
 }

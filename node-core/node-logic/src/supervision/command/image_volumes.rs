@@ -1,7 +1,9 @@
 //! Data folders for volumes that only an image declares.
 //!
-//! The host learns of such a volume after it has pulled the image, and then waits. The node of the
-//! agent's owner adds the folder, because it alone signs the specification.
+//! A container image can declare a volume that the compose file does not mention. The node that
+//! runs the agent only finds out after pulling the image. It cannot add a data folder itself,
+//! because whoever writes the specification becomes the agent's owner. It therefore reports that it
+//! is waiting, and the owner's node adds the folder.
 
 use covey_types::{
     agent::{AgentPhase, AgentSpec, DataFolder, Intent, RuntimeKind},
@@ -48,7 +50,8 @@ impl Supervision {
         if let Some(update) = Update::of(gossip, &agent)
             && !update.is_complete()
         {
-            // An update that has not passed keeps its fallback.
+            // Write a new version, so that an update in progress can still be rolled back. If the
+            // update has already failed, there is nothing left to roll back.
             let is_guarded = update.failure().is_none();
             versions::write_next(spec, me, is_guarded, gossip, out);
         } else {
@@ -56,6 +59,7 @@ impl Supervision {
             versions::rewrite_latest(spec, gossip, out);
         }
 
+        // A higher generation restarts all instances.
         let intent = Intent { generation: target.intent.generation + 1, ..target.intent };
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(agent, intent, out);

@@ -61,7 +61,7 @@ impl Supervision {
             UpdateStep::Fail(failure) => failure.publish(out),
         }
 
-        // The next step may be due without any further change.
+        // No event announces the next step, so look again right away and at the next sweep.
         self.dirty.insert(name.clone());
         self.waiting.insert(name.clone());
     }
@@ -71,6 +71,7 @@ impl Supervision {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         let grace = hosted.spec.stop_grace();
 
+        // The old version's crashes don't count against the new one.
         hosted.spec = spec;
         hosted.status.restarts = 0;
         hosted.status.exit_times.clear();
@@ -95,16 +96,20 @@ impl Supervision {
         hosted.status.exit_times.clear();
         set_phase(now, hosted, AgentPhase::Running, out);
 
-        // The new claim replaces the former one, so the name has an owner at every moment.
+        // Register the name for the new instance while the old one still has it, so that the
+        // service is reachable at every moment.
         out.internal_event(InternalEvent::AgentRunning(spec, epoch));
 
+        // To users, the switch looks like an ordinary stop and start.
         record_exit(name, ExitReason::Stopped, AgentPhase::Stopping, out);
         out.event(EventKind::AgentPlaced { name: name.clone(), reason: PlacementReason::Update });
         out.event(EventKind::AgentStarted { name: name.clone() });
     }
 
-    /// Stops the successor of an instance, if it has one. A successor never outlasts its
-    /// predecessor, because a later instance would have a higher epoch (S2).
+    /// Stops the successor of an instance, if it has one.
+    ///
+    /// This must happen whenever the current instance ends. Its restart gets a higher epoch than
+    /// the successor has, and since epochs must only grow, the successor could never replace it.
     pub(super) fn cancel_successor(&mut self, name: &Name, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else { return };

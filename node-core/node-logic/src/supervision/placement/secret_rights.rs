@@ -48,8 +48,8 @@ impl<'a> SecretRights<'a> {
 
     /// Returns `true` if programs that the user of `node` submits must not get a secret.
     ///
-    /// Such a program could pass the value to an operator who may not read it. Admins are exempt,
-    /// because they can make themselves readers anyway.
+    /// An operator who may not read a secret could otherwise start a program that prints it. Admins
+    /// are exempt, because they can make themselves readers anyway.
     #[must_use]
     pub fn denies_use(self, name: &SecretName, node: NodeId) -> bool {
         self.roster.role(node) == Some(Role::Operator) && self.denies_reading(name, node)

@@ -8,7 +8,7 @@ pub enum SystemLimit {
     /// The agent is a container or a project.
     #[error("Covey runs no containers on Windows")]
     Containers,
-    /// No guard kills a program at the end of its lease.
+    /// The agent must never run twice, and Windows lacks the guard process that ensures this.
     #[error("Covey runs no exclusive programs on Windows")]
     Exclusive,
     /// A running program cannot be paused for a snapshot.

@@ -1,8 +1,11 @@
-//! Further addresses of agents: host names, published numbers, and ports for the local network.
+//! Additional addresses of agents: host names, published ports, and ports for the local network.
 //!
 //! The *entrance* is the part of a node that serves agents to devices without Covey. Every
 //! stationary computer serves all agents that are open to the local network, so a device may use
 //! the address of any of them. A portable computer serves only the agents that it runs.
+//!
+//! An HTTP port is normally reached by the agent's name. If it is *published*, nodes also serve it
+//! at a fixed port number.
 
 use std::collections::BTreeSet;
 
@@ -38,8 +41,8 @@ pub(super) fn has_further_address(port: &Port) -> bool {
 
 /// Returns `true` if devices may reach this port of `spec` now.
 ///
-/// A port that an update opens stays closed until all instances have passed their trial. The
-/// previous version answers meanwhile, and may lack the new version's password or confinement.
+/// If an update newly opens a port, it stays closed until all instances have been updated. Until
+/// then the previous version answers, and may lack the new version's password or confinement.
 fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
     if port.reach != PortReach::Lan {
         return false;
@@ -60,7 +63,7 @@ fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
 }
 
 impl TcpPorts {
-    /// Publishes the entrance of this node if it has changed. The caller must have updated
+    /// Sends the entrance to the I/O layer if it has changed. The caller must have updated
     /// `consent` and `for_containers` first.
     pub(super) fn update_entrance(
         &mut self,
@@ -71,8 +74,8 @@ impl TcpPorts {
     ) {
         let mut entrance = Entrance::default();
 
-        // Two partitions may have assigned a name or a number twice. With the reverse order, the
-        // first agent then wins on every node.
+        // The two sides of a partition may have used a name or a number twice. Later inserts
+        // overwrite earlier ones, so going in reverse lets the first agent win everywhere.
         for name in self.specs.iter().rev() {
             let Some((spec, _)) = stored_agent(view.gossip, name) else { continue };
 
@@ -123,14 +126,15 @@ impl TcpPorts {
             is_on_computer || requested.contains(&number) || would_run_here(name, me, gossip)
         };
 
-        // The port to announce is the HTTP port, or else the first TCP port that devices may reach.
+        // We announce one port in multicast DNS: the HTTP port, or else the first TCP port that
+        // devices may reach. The loop runs in reverse, so that the first port is assigned last.
         let mut service_port = None;
         for port in spec.ports.iter().rev().filter(|port| is_open_to_lan(spec, port, gossip)) {
             let Some(number) = port.tcp_number() else { continue };
             service_port = Some(number);
 
-            // Like the port for containers, this one is closed while a program starts here, which
-            // may listen at all addresses.
+            // A program that is starting here may want to bind this port on all addresses, so we
+            // must not occupy it. `for_containers` already leaves such ports out.
             let is_free = self.for_containers.get(&number) == Some(name);
             let should_serve = nodes.contains(&me) || (serves_devices && may_open(number));
             if is_free && should_serve {
@@ -147,7 +151,8 @@ impl TcpPorts {
                 entrance.web.insert(name.clone());
             }
 
-            // If the agent runs or may start on this computer, its bindings belong to the engine.
+            // If the agent runs or may start on this computer, leave the ports that its containers
+            // bind to the container engine.
             let may_be_on_computer = is_on_computer || (nodes.is_empty() && !neighbours.is_empty());
             if let Some(number) = port.published_number()
                 && is_first_on_computer
@@ -162,8 +167,8 @@ impl TcpPorts {
             }
         }
 
-        // A name has one owner in multicast DNS: the node of the first replica. A name with a
-        // namespace is not a valid host name.
+        // Only one node may announce a name in multicast DNS, so the first replica's node does. A
+        // name with a namespace (`team/wiki`) is not a valid host name.
         if let Some(port) = service_port
             && nodes.first() == Some(&me)
             && !name.as_str().contains('/')

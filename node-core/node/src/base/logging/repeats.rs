@@ -52,6 +52,7 @@ impl<'a> MakeWriter<'a> for FoldingLogWriter {
     }
 
     fn make_writer_for(&'a self, event: &Metadata<'_>) -> LogEventWriter<'a> {
+        // `tracing` orders levels by verbosity, so this selects warnings and errors.
         let repeats = if *event.level() <= Level::WARN { Some(&self.repeats) } else { None };
         LogEventWriter { repeats }
     }
@@ -61,6 +62,7 @@ impl Write for LogEventWriter<'_> {
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         let count = match self.repeats {
             Some(repeats) => repeats.lock().record(event, Instant::now()),
+            // Other events are always written, like a warning's first occurrence.
             None => Some(1),
         };
 
@@ -90,8 +92,8 @@ fn write(event: &[u8]) -> io::Result<()> {
     io::stderr().write_all(event.as_bytes())
 }
 
-/// Replaces the control characters of an event, whose fields may contain text of other nodes. The
-/// colours of the log itself stay.
+/// Replaces control characters, except for the log's own colour codes. An event may quote text from
+/// another node, which must not be able to send commands to the operator's terminal.
 fn without_controls(event: &str) -> String {
     let mut safe = String::with_capacity(event.len());
     for (index, character) in event.char_indices() {

@@ -1,4 +1,4 @@
-//! Single use of a configured join key.
+//! Makes sure that a node uses its configured join key only once.
 //!
 //! A join key is an invite link in the settings or the environment, with which a node joins its
 //! cluster unattended. Once the node has joined, it removes the key from its settings file, and
@@ -16,8 +16,10 @@ use covey_types::ids::hex;
 
 use super::{InviteLink, StartOptions};
 
-/// File in the data folder with the id of the used key. A key from the environment returns at every
-/// start, and must not bring back a node that has left.
+/// File in the data folder that records the id of the used key.
+///
+/// We can't delete a key that comes from an environment variable, so we see it at every start.
+/// Without this record, a node that has left the cluster would join it again.
 const USED_FILE: &str = "used-join-key";
 
 /// Drops a join key that this node has used, and adds the addresses of an unused key to the peers.

@@ -22,14 +22,15 @@ pub(super) enum AccessPath {
     Crdt(CrdtScope),
 }
 
-/// Resolves the scope of `name`: the requested scope, the scope in which the name exists, or
-/// `cluster` for a new name.
+/// Decides whether `name` is accessed through Raft or as a CRDT. That follows from its scope: the
+/// requested one, else the one in which the name exists, else `cluster`.
 pub(super) async fn resolve_path(
     caller: &Caller,
     kind: ScopedValueKind,
     name: &Name,
     requested_scope: Option<ReplicationScope>,
 ) -> ApiResult<AccessPath> {
+    // Only variables can be local.
     if kind == ScopedValueKind::Counter && requested_scope == Some(ReplicationScope::Local) {
         return Err(ErrorCode::bad_value("scope", ReplicationScope::Local.to_string()).into());
     }

@@ -1,4 +1,4 @@
-//! Conversions of errors to the causes that commands return.
+//! Converts the errors of lower layers to `ApiError`s.
 //!
 //! These conversions let a handler use `?` on the errors of the lower layers. Most variants map
 //! directly to an `ErrorCode`. A variant that wraps another error uses that error's conversion.
@@ -254,7 +254,7 @@ impl From<QuarantineError> for ApiError {
     }
 }
 
-/// Returns the cause if a new generation of the Raft group could not be written.
+/// Returns the code for a recovery or quarantine that could not write the new Raft store.
 fn generation_error(error: &ConsensusError) -> ErrorCode {
     let reason = error.to_string();
     if matches!(error, ConsensusError::Disk { .. }) {
@@ -362,6 +362,7 @@ impl From<ContentError> for ApiError {
             | ContentError::Path { .. }
             | ContentError::NoFile { .. }
             | ContentError::Pattern { .. } => ErrorCode::BadArguments { reason },
+            // The disk is so full that a write would use the space that Covey always leaves free.
             ContentError::Reserve { .. } => ErrorCode::ReadOnly { reason },
             ContentError::Io(error) if error.kind() == io::ErrorKind::StorageFull => {
                 ErrorCode::ReadOnly { reason }

@@ -44,6 +44,7 @@ impl StepCommands for Control {
         replace: bool,
     ) -> StepFuture<'_> {
         let ImportedSchedule { name, cron, zone, missed, overlap, alone, job, task, .. } = planned;
+        // A schedule runs either a task, which calls an agent, or a job, which runs a command line.
         let work = match task {
             Some(task) => ScheduledWork::Task(NewTaskRequest {
                 capabilities: task.capabilities,
@@ -69,7 +70,7 @@ impl StepCommands for Control {
     }
 }
 
-/// Drops the reply of a command, and reduces its error to the sentence on the cause.
+/// Adapts a command handler to a step: discards its reply, and keeps only the `why` of its error.
 fn step<'a, T>(command: impl Future<Output = ApiResult<T>> + Send + 'a) -> StepFuture<'a> {
     Box::pin(async move {
         match command.await {

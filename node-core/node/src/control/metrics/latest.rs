@@ -22,8 +22,8 @@ pub struct GetMetricsNow {
 }
 
 impl GetMetricsNow {
-    /// Maximum of `average_s`. Two such spans must fit in the time for which nodes keep a value for
-    /// every second.
+    /// Maximum of `average_s`. An average is compared with the one before it, so it needs
+    /// per-second values for twice this time, and nodes keep those only briefly.
     const MAX_AVERAGE_S: u32 = 450;
 }
 

@@ -63,11 +63,11 @@ pub struct ComputerLoad {
     pub name: String,
     /// `true` if the member itself replied.
     pub answered: bool,
-    /// End of the copy that was read instead; `None` if the member replied, or without a copy.
+    /// If the values come from another member's copy of the history, the time at which it ends.
     pub copy_until: Option<Wall>,
     /// Series of CPU, GPU, memory, disk, network and temperature; only those with a measurement.
     pub series: Vec<SeriesView>,
-    /// Disks that agents use, besides the disk of the data folder.
+    /// Disks that agents use, other than the one that holds Covey's data folder.
     pub disks: Vec<DiskLoad>,
     /// Workloads with the most CPU time or memory, ordered by CPU time.
     pub workloads: Vec<Workload>,
@@ -119,6 +119,7 @@ pub(crate) async fn compare(control: &Control, request: GetLoad) -> ApiResult<Lo
     Ok(LoadView { from: window.start_time(), step_s: window.step, steps: window.count, computers })
 }
 
+/// Returns the request for all metrics that a [`ComputerLoad`] is computed from.
 pub(super) fn load_request(window: MetricsWindow) -> HistoryRequest {
     let metrics = HARDWARE_METRICS.into_iter().chain(WORKLOAD_METRICS).collect();
     HistoryRequest { sources: SeriesSources::Load, window, metrics, own: false }
@@ -197,7 +198,8 @@ pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<
     workloads
 }
 
-/// Returns the share of all CPUs in percent, over the seconds in which the node measured.
+/// Returns how much of the computer's total CPU capacity `source` used in `record`, in percent.
+/// Only the seconds in which the node took measurements count towards the capacity.
 fn cpu_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
     let seconds = record.point(&MetricSource::Node, Metric::Cpu)?.seconds;
     let capacity = f64::from(seconds.max(1)) * f64::from(record.cpus.max(1));
@@ -206,12 +208,13 @@ fn cpu_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
     Some(narrow(used / capacity))
 }
 
-/// Returns the share of the computer's memory in percent, over the same seconds.
+/// Returns how much of the computer's memory `source` used in `record`, in percent.
 fn memory_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
     let used = record.point(&MetricSource::Node, Metric::Memory)?.sum;
     let used_percent = record.point(&MetricSource::Node, Metric::MemoryShare)?.mean();
     let used_by_source = record.point(source, Metric::AgentMemory)?.sum;
 
-    // Scale the source's fraction of the used memory to the whole memory.
+    // For example, if 50 % of the memory is in use and the source accounts for a fifth of that, its
+    // share is 10 %. The `max` avoids a division by zero.
     Some(narrow(used_by_source / used.max(1.0)) * used_percent)
 }

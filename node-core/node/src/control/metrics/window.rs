@@ -15,7 +15,8 @@ const DEFAULT_SPAN_S: u32 = 900;
 /// Default number of steps, chosen for charts.
 const DEFAULT_STEPS: u64 = 180;
 
-/// Returns a window that includes the present second.
+/// Returns a window over the last `span_s` seconds, including the current second. If `step_s` is
+/// not given, a step that suits a chart is chosen.
 pub(super) fn until_now(
     now: Wall,
     span_s: Option<u32>,

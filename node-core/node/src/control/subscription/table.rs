@@ -37,7 +37,8 @@ pub(in crate::control) struct TableFeed {
 }
 
 impl TableFeed {
-    /// Interval between checks of the views while other topics change.
+    /// Pause after a comparison that found no change. A change of any topic wakes this feed, so
+    /// without the pause, a busy topic would keep it comparing all the time.
     const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
     pub(in crate::control) fn new(
@@ -68,10 +69,12 @@ impl TableFeed {
                 };
                 match timeout_at(self.frames.keep_alive_at, next_change).await {
                     Ok(changed) => changed.ok()?,
+                    // Nothing has changed for a while, so send an empty patch as a keep-alive.
                     Err(Elapsed { .. }) => return Some(self.frames.frame(RowChanges::default())),
                 }
 
-                // A field remembers the change, because the caller may cancel the sleep below.
+                // The caller may drop this future during the sleep below. Record the change in
+                // `self`, so that the next call handles it instead of waiting for another one.
                 self.changed = true;
             }
 

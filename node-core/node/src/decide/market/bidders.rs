@@ -1,8 +1,8 @@
-//! Bidding on behalf of this node: requests to its agents for bids and reveals, and the sealed bids
-//! of its user.
+//! Bids in auctions on behalf of this node's agents, and reveals their sealed bids and the user's.
 //!
-//! Every node asks only its own agents, in parallel with a single deadline, and vouches for their
-//! responses. No node acts for a remote agent, and a node failure stops only its own requests.
+//! An auction can *solicit* bids, which means that agents are asked whether they want to bid. Every
+//! node asks only the agents that it runs, and submits their responses in their name. If a node
+//! fails, the agents of the other nodes therefore keep bidding.
 
 mod answer;
 mod opening;
@@ -56,6 +56,7 @@ impl AuctionBidder {
             is_needed
         });
         if self.tasks.len() < count_before {
+            // A phase has probably ended, so an auction may have closed.
             self.delete_closed_openings();
         }
 
@@ -69,7 +70,8 @@ impl AuctionBidder {
         }
     }
 
-    /// Deletes the sealed openings of closed auctions.
+    /// Deletes the stored amounts and nonces (*openings*) of the user's sealed bids in closed
+    /// auctions.
     fn delete_closed_openings(&self) {
         let Some(cluster) = self.market.cluster() else { return };
 

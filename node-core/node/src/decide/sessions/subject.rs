@@ -1,4 +1,4 @@
-//! Long subjects of sessions, which the content store holds in place of the Raft log.
+//! Stores and loads session subjects that are too long for the Raft log.
 //!
 //! The subject is the text that a session is about, such as a patch to review. For a long subject,
 //! the log has only an excerpt and the id of the stored text. Other members fetch the text from the
@@ -71,7 +71,8 @@ pub(super) async fn replicate(content: Content, id: ContentId, origin: NodeId) {
 
 /// Reads a subject that is in the local store.
 fn read(store: &ContentStore, id: ContentId) -> Result<String, SubjectError> {
-    // The id of a data folder is public, and must not open its files to the starter of a session.
+    // The caller chooses `id`, and the ids of agents' data snapshots are not secret. Refuse those,
+    // or anyone could read a file of an agent by naming its snapshot as the subject of a session.
     let root = store.object(&id.into())?.ok_or(ContentError::Missing(id))?;
     if ContentStore::agent_of(&root).is_some() {
         return Err(SubjectError::NotText);

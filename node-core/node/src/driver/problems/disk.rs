@@ -1,4 +1,5 @@
-//! Problems of the node's two stores: its database, and the store of the Raft group.
+//! Turns storage faults into problems for the user. A node has two stores that can fail: its SQLite
+//! database, and the Raft store with the log and the cluster state.
 
 use std::path::Path;
 
@@ -10,7 +11,7 @@ use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
 
 use crate::driver::NodeParts;
 
-/// Returns the faults of the database and of the store of the Raft group.
+/// Returns the current problems of the database and the Raft store.
 pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
     let mut problems = Vec::new();
     if let Some(fault) = parts.store.fault() {
@@ -76,7 +77,7 @@ fn raft_store_problem(me: NodeId, fault: RaftStoreFault) -> ProblemView {
     }
 }
 
-/// Returns the state of the disk that a problem stands for.
+/// Returns the disk state that a problem of this kind implies; `Healthy` for unrelated kinds.
 pub(super) fn state(kind: ProblemKind) -> DiskState {
     match kind {
         ProblemKind::DiskFull => DiskState::Full,

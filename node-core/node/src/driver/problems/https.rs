@@ -3,7 +3,8 @@
 use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{NodeId, alert::Subject};
 
-/// Returns one problem for all `faults`, which are sentences.
+/// Combines all `faults` into one problem. Each fault is a full sentence, ready to show to the
+/// user.
 pub(super) fn problem(me: NodeId, faults: &[String]) -> Option<ProblemView> {
     if faults.is_empty() {
         return None;

@@ -10,7 +10,8 @@ use covey_types::{Name, alert::Subject};
 pub(super) fn problems(damaged: &[DamagedTree]) -> Vec<ProblemView> {
     let mut counts = BTreeMap::<Name, usize>::new();
     for tree in damaged {
-        // The snapshots of an agent have the owner `data/NAME`; other trees are not snapshots.
+        // The blob store labels each file tree with an owner, which is `data/NAME` for the
+        // snapshots of the agent NAME. Other trees are not snapshots.
         if let Some(agent) = tree.owner.strip_prefix("data/")
             && let Ok(name) = Name::new(agent)
         {

@@ -1,8 +1,10 @@
-//! Lack of a majority on the survivor of two computers, which continues alone.
+//! Problems of the *survivor*: the node that is left without a Raft majority when the other
+//! computer in a cluster of two goes offline.
 //!
 //! The survivor runs jobs and schedules in an *overlay*: a copy of the cluster state whose changes
-//! it keeps in a journal and enters into the Raft log later. At first this is only a quiet notice.
-//! If the other computer stays away, it becomes a warning that offers a forced recovery.
+//! it keeps in a journal and enters into the Raft log later. At first the user gets only a quiet
+//! notice. If the other computer stays offline, the notice becomes a warning that offers a forced
+//! recovery.
 
 use std::{path::Path, time::Duration};
 
@@ -52,7 +54,8 @@ impl SurvivorWatch {
     }
 }
 
-/// Returns the problem of a cluster whose majority of voters was removed, and so cannot return.
+/// Returns the problem of a cluster that can never regain its majority, because it needs the votes
+/// of computers that were removed.
 pub(super) fn removal_problem(cluster: ClusterId) -> ProblemView {
     let text = "The cluster still depends on a removed computer";
     ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(cluster), text)
@@ -60,7 +63,7 @@ pub(super) fn removal_problem(cluster: ClusterId) -> ProblemView {
         .remedy(Remedy::view_recovery())
 }
 
-/// Returns the problem of a damaged journal of the overlay, which is now at `path`.
+/// Returns the problem to report when the overlay's journal was found damaged and moved to `path`.
 pub(super) fn journal_problem(cluster: ClusterId, path: &Path) -> ProblemView {
     let text = "Records of jobs and schedules were damaged on this computer";
     ProblemView::new(ProblemKind::OperationFailed, Subject::Cluster(cluster), text).detail(format!(

@@ -34,8 +34,9 @@ use crate::control::{ApiResult, Control, ErrorCode};
 const REQUIRED_ROLE: Role = Role::Operator;
 /// Size in bytes of the buffer for a slow reader; equals the average size of a chunk.
 const PIPE_LEN: usize = 64 << 10;
-/// Time for which uploaded files are kept although no job refers to them. It is long enough for the
-/// client to submit its jobs, and for the node to check twice which files the open jobs need.
+/// Time for which uploaded files are protected from eviction although no job refers to them yet.
+/// Within it, the client submits its jobs, and the node's periodic check for files that open jobs
+/// need runs twice.
 const UNOWNED_TTL: Duration = Duration::from_secs(10);
 /// Timeout of a transfer without progress. An open transfer blocks the eviction of its content, and
 /// a person may have suspended the client for hours.
@@ -135,7 +136,8 @@ pub(super) async fn get(
     Ok(([(header::CONTENT_TYPE, "application/x-tar")], body).into_response())
 }
 
-/// Checks that the caller may exchange files. Programs need files only for the jobs that they run.
+/// Checks that the caller may exchange files. An agent or job needs files only to run jobs of its
+/// own, so we require the same permission as for `job.run`.
 async fn authorise(control: &Control) -> ApiResult<()> {
     control.caller.check_command("job.run").await?;
     control.authorise(REQUIRED_ROLE).await

@@ -100,7 +100,8 @@ async fn until_revoked(
     }
 }
 
-/// Returns the bearer token, or for a WebSocket the protocol after `covey`.
+/// Returns the device key that a request carries: its bearer token, or for a WebSocket the second
+/// entry of `Sec-WebSocket-Protocol: covey, KEY`.
 fn presented_key(headers: &HeaderMap) -> Option<&str> {
     if let Some(token) = auth::bearer(headers) {
         return Some(token);
@@ -134,13 +135,15 @@ async fn command(
     call_as_device(control, key, &name, arguments).await.map(Json)
 }
 
-/// Opens a socket for subscriptions, whose topics every role may read.
+/// Opens a socket for subscriptions. The device's role is not checked, because every role may read
+/// all topics.
 async fn subscribe(
     State(control): State<Control>,
     Extension(key): Extension<DeviceKey>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
-    // The socket outlives the request, so the `until_revoked` middleware cannot close it.
+    // The socket outlives the request, so the `until_revoked` middleware cannot close it. We close
+    // it here when the key is revoked, or when the node stops offering the panel over HTTPS.
     let revoked = control.node.parts.https.devices().keys.clone().wait_for_revocation(key);
     let withdrawn = control.node.parts.https.panel_withdrawn();
 

@@ -46,8 +46,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum number of jobs in one message. At 64 KiB per job, the message has half the size that the
 /// client accepts.
 const MAX_JOBS_PER_MESSAGE: usize = 128;
-/// Number of attempts to cancel the jobs of a disconnected client. The attempts span a minute, the
-/// time for the reboot of a voter.
+/// Number of attempts to cancel the jobs of a disconnected client. Cancelling needs a Raft
+/// majority, so we keep trying for a minute, which is long enough for a voter to reboot.
 const CANCEL_ATTEMPTS: u32 = 60;
 /// Pause between two attempts to cancel jobs; about the duration of a leader change.
 const CANCEL_PAUSE: Duration = Duration::from_secs(1);
@@ -61,7 +61,7 @@ struct ClientJobs {
     map: Option<ClientMap>,
     /// Queue of the messages to the client.
     messages: mpsc::Sender<Message>,
-    /// Tasks that stream output or fetch files for the client.
+    /// Tokio tasks that stream output or fetch files for the client.
     tasks: JoinSet<()>,
 }
 
@@ -69,7 +69,7 @@ struct ClientJobs {
 enum ClientMap {
     /// Running map, which ends with the connection.
     Attached(AttachedMap),
-    /// Detached map whose jobs the client is sending.
+    /// Map that will run on without the client, once the client has uploaded all of its jobs.
     Upload(MapUpload),
 }
 
@@ -91,7 +91,8 @@ pub(super) async fn open(
 async fn serve(shared: Arc<HttpState>, control: Control, socket: WebSocket) {
     let (messages, queue) = mpsc::channel(FRAME_QUEUE_CAPACITY);
     let access_ended = shared.access_ended();
-    // A program has its own token, which stays valid when the token of the node is replaced.
+    // A client that is an agent or a job has its own token, so it keeps its access when the node's
+    // token is replaced.
     let has_node_token = control.caller.program.is_none();
     let open = BTreeSet::new();
     let mut jobs = ClientJobs { control, open, map: None, messages, tasks: JoinSet::new() };
@@ -138,6 +139,7 @@ impl ClientJobs {
                     Some(Ok(Message::Ping(_) | Message::Pong(_))) => Vec::new(),
                     Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => return,
                 },
+                // Any change to the cluster's task queues may be the end of one of our jobs.
                 changed = async {
                     sleep_until(next_check).await;
                     changes.changed().await
@@ -205,6 +207,7 @@ impl ClientJobs {
         }
     }
 
+    /// Begins the connection's map, and returns the immediate reply if there is one.
     async fn start_map(&mut self, request: RunMap) -> ApiResult<Option<JobReply>> {
         if self.map.is_some() {
             let reason = "a connection runs only one map".to_owned();
@@ -289,12 +292,14 @@ async fn fetch_result(control: &Control, job: &JobView) {
     }
 }
 
+/// Queues a reply for the client.
 async fn reply(messages: &mpsc::Sender<Message>, reply: JobReply) {
     // Sending fails only if the client has disconnected.
     let _ = messages.send(to_text(&reply)).await;
 }
 
-/// Sends the output of a job, followed by an empty message or by the error.
+/// Streams a job's output to the client. An empty binary message marks the end of the output; after
+/// a failure, the error is sent instead.
 async fn send_output(
     control: Control,
     job: u64,

@@ -79,7 +79,7 @@ pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     accept(shared, request, max_message_len, serve).await
 }
 
-/// Opens a socket for a client whose rights were checked.
+/// Completes the WebSocket upgrade. The caller must have authenticated the client.
 pub(super) async fn accept<F: Future<Output = ()> + Send + 'static>(
     shared: Arc<HttpState>,
     request: Request,
@@ -95,7 +95,8 @@ pub(super) async fn accept<F: Future<Output = ()> + Send + 'static>(
     };
 
     Ok(upgrade.on_upgrade(|socket| async move {
-        // A client can delay the upgrade until its token has been replaced.
+        // The token was valid when the request arrived, but a client could stall the upgrade until
+        // after the token is replaced. Such a client must not get a working socket.
         let is_token_current = token_replaced.now_or_never().is_none();
         if is_token_current {
             serve(shared, socket).await;
@@ -103,7 +104,8 @@ pub(super) async fn accept<F: Future<Output = ()> + Send + 'static>(
     }))
 }
 
-/// Returns the control interface with the rights of the token among the WebSocket protocols.
+/// Checks the token in the `Sec-WebSocket-Protocol` header, and returns the control interface with
+/// that token's rights.
 pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult<Control> {
     // A browser cannot set the `Authorization` header on a WebSocket, so the client offers `covey`
     // as the first protocol, followed by the token.
@@ -129,7 +131,7 @@ async fn serve_socket(shared: Arc<HttpState>, socket: WebSocket) {
     }
 }
 
-/// Reads client messages and writes frames; back-pressure of the client pauses both.
+/// Reads client messages and writes frames. If the client stops reading, both directions pause.
 pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
     let (frames, mut queue) = mpsc::channel(QUEUE_CAPACITY);
     let mut subscriptions =
@@ -146,6 +148,7 @@ pub(super) async fn run_socket(control: Control, mut socket: WebSocket) {
                 Some(Ok(Message::Binary(_) | Message::Close(_)) | Err(_)) | None => break,
             },
             frame = queue.recv() => frame,
+            // Reap finished subscription tasks.
             _ = subscriptions.tasks.join_next(), if !subscriptions.tasks.is_empty() => None,
         };
         let Some(frame) = frame else { continue };
@@ -217,7 +220,8 @@ impl SocketSubscriptions {
         let viewport = subscription.viewport();
         let frames = self.frames.clone();
         let reader = self.tasks.spawn(async move {
-            // While a frame waits for the queue, later changes accumulate in one patch.
+            // A slow client builds up no backlog: while we wait for room in the queue, further
+            // changes are merged into the next frame.
             while let Some(frame) = subscription.next().await {
                 if frames.send(frame).await.is_err() {
                     break;

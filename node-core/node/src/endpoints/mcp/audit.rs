@@ -29,7 +29,8 @@ struct ToolFailure {
 }
 
 impl<'a> CallRecord<'a> {
-    /// Begins the record of a call; `agent` is `None` if no server gets the call.
+    /// Begins the record of a call, which counts as cancelled until another outcome is set. `agent`
+    /// is `None` for Covey's own tools and for refused calls.
     pub(super) fn begin(server: &'a ClusterServer, agent: Option<&'a Name>, tool: &'a str) -> Self {
         Self { server, agent, tool, outcome: AssistantOutcome::Cancelled }
     }
@@ -45,7 +46,7 @@ impl<'a> CallRecord<'a> {
         result
     }
 
-    /// Records that the call is outside of the scope.
+    /// Records that the call was refused, because the tool is not offered to this assistant.
     pub(super) fn refuse(mut self) {
         self.outcome = AssistantOutcome::Refused;
         drop(self);
@@ -62,7 +63,8 @@ impl Drop for CallRecord<'_> {
         let event = EventKind::AssistantCalled {
             client: self.server.client.clone(),
             agent: self.agent.cloned(),
-            // The assistant chooses this text, and a line break could forge a line of the record.
+            // The assistant chooses the tool name. With a line break in it, the assistant could
+            // forge a line of the audit trail.
             tool: Excerpt::new(&self.tool.replace(char::is_control, " ")),
             outcome: self.outcome,
         };
@@ -70,6 +72,7 @@ impl Drop for CallRecord<'_> {
         // `drop` cannot wait, so a task records the event.
         let control = self.server.control.clone();
         self.server.control.node.parts.tasks.spawn(async move {
+            // Despite its name, this command also records events that are not about settings.
             let command = Command::NoteSettings { events: vec![event] };
             // A node that cannot write to its disk reports that as a problem already.
             if let Err(error) = control.execute(command).await {

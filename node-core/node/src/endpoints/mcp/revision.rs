@@ -1,4 +1,4 @@
-//! Determines the MCP revision of a request.
+//! Determines which version of MCP a request uses. The protocol calls its versions *revisions*.
 //!
 //! Older revisions begin a session with `initialize`. The newest revision is stateless, so each of
 //! its requests states the revision and the capabilities of the client in `_meta`. Over HTTP, a
@@ -25,7 +25,7 @@ pub(crate) fn stated_revision(params: &Members) -> Option<String> {
     serde_json::from_str(revision.get()).ok()
 }
 
-/// Returns the lifecycle, with sessions or stateless, of a request's revision.
+/// Determines whether a request uses a session-based revision or the stateless revision.
 ///
 /// `header` is the revision header of an HTTP request. On other connections, pass the result of
 /// [`stated_revision`].
@@ -73,7 +73,7 @@ pub(super) fn revisions() -> Vec<&'static str> {
     iter::once(STATELESS_REVISION).chain(SESSION_REVISIONS).collect()
 }
 
-/// Returns the HTTP status of an error, as the revision without sessions defines it.
+/// Returns the HTTP status that the stateless revision prescribes for an error.
 pub(crate) fn status_of(error: &McpError) -> u16 {
     match error.code {
         McpError::METHOD_NOT_FOUND => 404,

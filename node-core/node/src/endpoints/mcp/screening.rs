@@ -1,7 +1,8 @@
-//! Logs and events for assistants, without the text that strangers can choose.
+//! Filters the logs and events that AI assistants read, as a defence against prompt injection.
 //!
-//! A model may follow any text that it reads. Every device on the LAN can choose the name in a join
-//! request, and the paths in the log of an agent that is open to the LAN.
+//! A model may follow instructions in any text that it reads, and any device on the LAN can plant
+//! such text: as its name in a join request, or as a URL path that ends up in an agent's log. We
+//! therefore withhold whatever may quote a device outside the cluster.
 
 use covey_node_logic::node::AgentView;
 use covey_types::{Name, agent::Port, event::EventKind};
@@ -9,7 +10,7 @@ use serde_json::Value;
 
 use crate::control::{AgentLogs, ApiResult, Control, ErrorCode, EventPage, command::read, to_json};
 
-/// Executes `agent.logs`, for an existing agent that is closed to the LAN.
+/// Executes `agent.logs`, but only for an existing agent that devices on the LAN cannot reach.
 pub(super) async fn read_logs(control: &Control, arguments: Value) -> ApiResult<Value> {
     let AgentLogs { name, .. } = read(arguments.clone())?;
     let views = control.view_now().await?;
@@ -48,7 +49,8 @@ fn may_quote_stranger(kind: &EventKind, agents: &[AgentView]) -> bool {
     matches!(kind, EventKind::JoinRequested { .. } | EventKind::Extended(_))
 }
 
-/// Returns `true` if devices reach the agent. A host name counts, because a proxy may serve it.
+/// Returns `true` if devices on the LAN may be able to reach the agent. That includes an agent with
+/// a custom host name, because a proxy may forward requests for that name.
 fn is_open_to_lan(agents: &[AgentView], name: &Name) -> bool {
     agents.iter().filter(|agent| has_name(agent, name)).any(|agent| {
         let has_host_name = agent.ports.iter().any(|port| !port.hosts.is_empty());

@@ -1,4 +1,4 @@
-//! Anti-entropy of the availability histories.
+//! Keeps the members' availability histories in sync (anti-entropy).
 //!
 //! A node sends a member the hash of each day in its history. The member responds, page by page,
 //! with the *tracks* (the records of one agent on one day) of the days that differ. Each response
@@ -21,18 +21,21 @@ use crate::{
     rpc::{NodeRpc, PeerQuery},
 };
 
-/// Interval at rest. Every node sees every agent itself, so an exchange only refines its records.
+/// Interval between routine exchanges. It can be long, because every node observes all agents
+/// itself and an exchange only refines its records.
 const INTERVAL: Duration = Duration::from_mins(5);
-/// Delay after the arrival of a member, in which it loads its history and further members arrive.
+/// How long we wait after a member comes online before we pull. This lets it load its history, and
+/// lets one exchange cover several members that start together.
 const ARRIVAL_DELAY: Duration = Duration::from_secs(2);
 /// Maximum number of members in one exchange, which covers a typical home. In a larger cluster, the
 /// members take turns.
 const MAX_MEMBERS: usize = 8;
-/// Size in bytes at which a page ends; well below the limit of a frame.
+/// Size in bytes at which a page ends; well below the maximum size of a network message.
 const PAGE_LEN: usize = 128 << 10;
 /// Maximum number of pages from one member in one exchange; enough for a month of 10,000 agents.
 const MAX_PAGES: usize = 256;
-/// Smallest difference of clocks that is corrected. A smaller one may be the delay of a response.
+/// Smallest clock difference that we correct. A smaller difference may just be the time that the
+/// response spent in transit.
 const MIN_CLOCK_OFFSET_MS: u64 = 2_000;
 
 /// Position of a track in a history.
@@ -134,13 +137,15 @@ pub(super) fn page(history: &mut UptimeHistory, query: &HistoryQuery) -> History
 }
 
 impl Availability {
-    /// Merges the histories of the members that may host agents. Returns by how many milliseconds
-    /// each of their clocks is ahead.
+    /// Fetches and merges the members' histories. Observers are skipped, because they host no
+    /// agents and record nothing. Returns by how many milliseconds each member's clock is ahead of
+    /// ours.
     pub(super) async fn pull_from_members(&self) -> Vec<i64> {
         let mut members = self.rpc.peers();
         members.retain(|member| self.rpc.role_of(*member) > Some(Role::Observer));
 
-        // Each interval begins with another member, so that all members get a turn.
+        // We ask at most `MAX_MEMBERS`. Rotate the list by one in each interval, so that all get a
+        // turn.
         let turn = usize::try_from(clock::wall().0 / 1_000 / INTERVAL.as_secs()).unwrap_or(0);
         let first = turn.checked_rem(members.len()).unwrap_or(0);
         members.rotate_left(first);
@@ -174,6 +179,7 @@ impl Availability {
         None
     }
 
+    /// Merges a page that a member of `cluster` has sent into our history.
     fn merge(&self, cluster: ClusterId, page: &HistoryPage) {
         // This node may have joined another cluster since it sent the query.
         let mut state = self.state.lock();
@@ -181,8 +187,9 @@ impl Availability {
             return;
         }
 
-        // Records of the future would hide outages. If this clock is behind, a later pull gets
-        // them.
+        // A member whose clock is ahead has recorded uptime in our future, which could hide outages
+        // that have yet to happen. So cut its records off at the current time. If it is our clock
+        // that is wrong, a later pull gets the rest.
         let end = state.now() + Duration::from_millis(MIN_CLOCK_OFFSET_MS);
         let today = day_of(state.now());
         let kept_days = today.saturating_sub(KEPT_DAYS)..=today;
@@ -194,8 +201,8 @@ impl Availability {
         }
     }
 
-    /// Adopts the common time of the members. Otherwise, uptime that is recorded with a wrong clock
-    /// could hide an outage.
+    /// Adjusts the time under which we record to the median of the members' clocks; the system
+    /// clock is not touched. Otherwise, uptime recorded at the wrong time could hide an outage.
     fn correct_clock(&self, offsets_ms: Vec<i64>) {
         let Some(offset_ms) = common_offset(offsets_ms) else { return };
 
@@ -203,20 +210,22 @@ impl Availability {
         if state.clock_offset_ms.abs_diff(offset_ms) > MIN_CLOCK_OFFSET_MS {
             tracing::debug!(offset_ms, "availability follows the clocks of the members");
             state.clock_offset_ms = offset_ms;
+            // The recording time has jumped, and no interval may span that jump.
             self.recorder.lock().interrupt();
         }
     }
 }
 
-/// Returns the offset of the median among the clocks of the members and of this node; `None`
-/// without members.
+/// Returns how far the median of all clocks, including ours, is ahead of our clock. Returns `None`
+/// if there is no member to compare with.
 ///
-/// Of two clocks the later one counts, since a computer without a clock battery boots in the past.
-/// A single member cannot move the time by more than a day.
+/// With an even number of clocks we take the later of the middle two, because a computer without a
+/// clock battery boots in the past. If the only member differs by more than a day, it is ignored.
 pub(super) fn common_offset(mut offsets_ms: Vec<i64>) -> Option<i64> {
     match offsets_ms.as_slice() {
         [] => return None,
         [only] if only.unsigned_abs() > DAY_MS => return None,
+        // Add our own clock, whose offset is zero.
         _ => offsets_ms.push(0),
     }
 

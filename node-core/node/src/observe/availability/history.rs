@@ -2,8 +2,9 @@
 //!
 //! Each agent has a *track* per day: intervals of time, each with an *observation*, which is the
 //! state of the agent and the evidence for it. Observations are ordered by the strength of their
-//! evidence, and at each moment the greatest prevails. Merging is therefore commutative,
-//! associative and idempotent, so nodes that have exchanged their histories hold the same records.
+//! evidence, and at each moment the strongest prevails. For example, what a host saw of its own
+//! agent beats what another node inferred. Merging is therefore commutative, associative and
+//! idempotent, so nodes that have exchanged their histories hold the same records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +15,8 @@ use serde::{Deserialize, Serialize};
 pub(super) const DAY_MS: u64 = 86_400_000;
 /// Days that are kept before the current one: enough for the longest report.
 pub(super) const KEPT_DAYS: u64 = 31;
-/// Maximum number of intervals, and of notes, per agent and day. It holds several hundred outages,
-/// and fits into one message. The rest of such a day is unknown.
+/// Maximum number of intervals, and of notes, per agent and day. This is enough for several hundred
+/// outages, and fits into one message. If an agent exceeds it, the rest of its day is unknown.
 const MAX_ENTRIES: usize = 2_000;
 
 /// Time in which the observation of an agent did not change; `to` is exclusive.
@@ -35,13 +36,15 @@ pub(super) struct Note {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum NoteKind {
-    /// The agent was removed: a later agent of the name has a history of its own.
+    /// The agent was removed. If the name is used again, the new agent starts a fresh history.
     Removed,
-    /// The agent continued from a snapshot that `node` took at `taken`, before it was lost.
+    /// The host `node` was lost, and the agent continued from the snapshot that was taken there at
+    /// the time `taken`.
     Restored { node: NodeId, taken: Wall },
-    /// `node` has returned, and has set aside the changes that the restored agent lacks.
+    /// The lost host `node` has returned with changes that were made after that snapshot, and has
+    /// saved them separately.
     KeptAside { node: NodeId },
-    /// The agent started without the state of its memory, or a user gave up its files.
+    /// The agent started without its in-memory state, or a user accepted the loss of its files.
     StateLost,
     /// An update failed, and the previous version took effect again.
     RolledBack,
@@ -99,7 +102,8 @@ impl Track {
         Self { intervals, notes: self.notes.clone() }
     }
 
-    /// Gives the weakest evidence to all uptime between `from` and `to`.
+    /// Marks all uptime between `from` and `to` as merely inferred, so that outages can overrule
+    /// it.
     fn demote_uptime(&mut self, from: Wall, to: Wall) {
         for old in std::mem::take(&mut self.intervals) {
             let mut inside = old.clipped(from, to);
@@ -113,17 +117,20 @@ impl Track {
         }
     }
 
-    /// Adds an interval wherever no greater observation exists. Returns `true` after a change.
+    /// Records `new` wherever the track has no stronger observation. Returns `true` if the track
+    /// changed.
     fn insert(&mut self, new: &Interval) -> bool {
         if new.length_ms() == 0 {
             return false;
         }
 
-        // Includes the adjacent intervals, which may join the new one.
+        // Find the intervals that overlap `new`. Include those that merely touch it, because they
+        // may have to be joined with it.
         let first = self.intervals.partition_point(|old| old.to < new.from);
         let end = self.intervals.partition_point(|old| old.from <= new.to);
         let touched = self.intervals.get(first..end).unwrap_or_default();
 
+        // Rebuild that stretch piece by piece. Many pieces are empty, and `append` skips them.
         let mut merged = Vec::new();
         let mut covered_until = new.from;
         for old in touched {
@@ -131,7 +138,7 @@ impl Track {
             append(&mut merged, new.clipped(covered_until, old.from));
             append(&mut merged, old.clipped(old.from, new.from));
 
-            // Where both overlap, the greater observation wins.
+            // Where both overlap, the stronger observation wins.
             let winner = if old.observation < new.observation { new } else { old };
             append(&mut merged, winner.clipped(old.from.max(new.from), old.to.min(new.to)));
 
@@ -148,7 +155,8 @@ impl Track {
     }
 }
 
-/// Appends an interval unless it is empty, and joins it with an equal predecessor.
+/// Appends `next` unless it is empty. If it continues the last interval with the same observation,
+/// extends that interval instead.
 fn append(intervals: &mut Vec<Interval>, next: Interval) {
     if next.length_ms() == 0 {
         return;
@@ -163,7 +171,7 @@ fn append(intervals: &mut Vec<Interval>, next: Interval) {
 }
 
 impl UptimeHistory {
-    /// Adds an observation of this node.
+    /// Adds an interval that this node has observed, and splits it at midnight if necessary.
     pub(super) fn record(&mut self, name: &Name, interval: &Interval) {
         for day in day_of(interval.from)..=day_of(interval.to) {
             self.record_in(day, name, interval);
@@ -251,7 +259,8 @@ impl UptimeHistory {
         }
     }
 
-    /// Edits a track; `edit` returns `true` if it has changed anything.
+    /// Edits a track. If `edit` returns `true`, the day has changed, and must be hashed and saved
+    /// again.
     fn change(&mut self, day: u64, name: &Name, edit: impl FnOnce(&mut Track) -> bool) {
         let day = self.days.entry(day).or_default();
         let track = day.tracks.entry(name.clone()).or_default();

@@ -3,7 +3,11 @@
 //! A *sighting* is what this node sees of an agent at one instant; the sampler delivers one about
 //! every second. Usually a sighting holds until the next one. While a host is silent, however, the
 //! sightings are *doubtful* and the time stays undecided, until a later sighting shows whether the
-//! host had failed. *Witnessed* is the strongest evidence, and overrules the host's own records.
+//! host had failed.
+//!
+//! Each interval carries its *evidence*, which settles disagreements between nodes. The strongest
+//! is *witnessed*: for example, a node lost contact with the host while it knew that its own
+//! network worked. This overrules even the host's own records.
 
 use std::{collections::BTreeMap, mem::discriminant, time::Duration};
 
@@ -12,8 +16,8 @@ use covey_types::{DurationExt as _, Name, NodeId, Wall};
 
 use super::history::{Interval, UptimeHistory};
 
-/// Time for which a recovery counts as witnessed, so that it overrules the records of nodes that
-/// notice the end of the outage later.
+/// After a witnessed outage, our observations count as witnessed for this long. Otherwise a node
+/// that notices the recovery later than we do would overrule us, and prolong the outage.
 const RECOVERY_TIME: Duration = Duration::from_secs(5);
 
 /// Latest sighting of each agent.
@@ -25,7 +29,7 @@ pub(super) struct Recorder {
 /// Progress of the recording for one agent.
 #[derive(Debug)]
 struct Cursor {
-    /// End of the time that is decided.
+    /// Time up to which the agent's state has been settled. The next interval starts here.
     until: Wall,
     latest: Sighting,
     /// Node on which the agent was last up, unless it was stopped since.
@@ -41,19 +45,20 @@ impl Recorder {
         self.cursors.get(name)?.host
     }
 
-    /// Leaves the time since the latest sightings unknown, as after a sleep.
+    /// Forgets the latest sightings, so that the time until the next ones stays unknown. Call this
+    /// when the node has not been watching, for example after a sleep.
     pub(super) fn interrupt(&mut self) {
         self.cursors.clear();
     }
 
-    /// Records the time up to `now`. An agent without a sighting is unknown.
+    /// Adds the time up to `now` to `history`, for each agent in `sightings`.
     pub(super) fn record(
         &mut self,
         now: Wall,
         sightings: Vec<(Name, Sighting)>,
         history: &mut UptimeHistory,
     ) {
-        // The cursors of agents without a sighting are not put back.
+        // Rebuild the map, so that agents that are missing from `sightings` are forgotten.
         let mut cursors = std::mem::take(&mut self.cursors);
         for (name, sighting) in sightings {
             let mut cursor = cursors.remove(&name).unwrap_or_else(|| Cursor::new(now));
@@ -76,7 +81,8 @@ impl Cursor {
         }
     }
 
-    /// Takes the next sighting, and returns the interval that it decides.
+    /// Processes the next sighting. Returns the interval that can now be recorded, or `None` if the
+    /// time since `self.until` is still undecided or was not observed.
     fn advance(&mut self, now: Wall, sighting: Sighting) -> Option<Interval> {
         let was_up =
             matches!(self.latest, Sighting::Known(Observation { state: ServiceState::Up(_), .. }));
@@ -87,8 +93,9 @@ impl Cursor {
             Sighting::Doubtful { .. } if self.latest != Sighting::Unknown => {
                 let previous = std::mem::replace(&mut self.latest, sighting);
 
-                // Uptime stays undecided, because a silent host may have failed before now. Any
-                // other known state has lasted until now.
+                // If the agent was up, record nothing yet: its host may have failed some time ago,
+                // and only a later sighting will tell. If it was down or stopped, it has been so
+                // until now.
                 if was_up {
                     return None;
                 }
@@ -97,6 +104,8 @@ impl Cursor {
                 self.until = now;
                 return Some(Interval { from, to: now, observation });
             }
+            // We cannot tell the state, or have no earlier sighting to go on. Skip this time, which
+            // leaves it unknown in the history.
             Sighting::Doubtful { .. } | Sighting::Unknown => {
                 self.latest = sighting;
                 self.known = None;
@@ -104,7 +113,8 @@ impl Cursor {
                 return None;
             }
             Sighting::Unhealthy { observation, failed_for } if was_up => {
-                // The outage is dated back to the first failed health check.
+                // The outage really began at the first failed health check. We have recorded that
+                // time as up already, so it takes the strongest evidence to overwrite it.
                 let first_failure = Wall(now.0.saturating_sub(failed_for.saturating_millis()));
                 from = from.min(first_failure);
 
@@ -119,8 +129,9 @@ impl Cursor {
             }
         };
 
-        // A host that has lost its network still records that it serves, even after the takeover.
-        // The recovery needs the strongest evidence to overrule those records.
+        // A host that has lost its network keeps recording that it serves the agent, even after
+        // another node has taken over. To overrule those records, what we see just after the outage
+        // needs the strongest evidence too.
         let follows_witnessed_outage = matches!(
             past,
             Some(Observation { evidence: Evidence::Witnessed, state: ServiceState::Down(_) })
@@ -144,7 +155,8 @@ impl Cursor {
         past.map(|observation| Interval { from, to: now, observation })
     }
 
-    /// Returns the observation for the undecided time, given the observation that follows it.
+    /// Decides in hindsight what the state was since `self.until`, now that we have observed
+    /// `next`.
     fn observation_before(&self, next: &Observation) -> Option<Observation> {
         match &self.latest {
             // On a busy computer, the host may fall silent and its spare (a standby instance) may
@@ -157,9 +169,11 @@ impl Cursor {
             Sighting::Known(observation) | Sighting::Unhealthy { observation, .. } => {
                 Some(observation.clone())
             }
+            // The silent host was replaced, so the agent was down for the whole silence.
             Sighting::Doubtful { silent_host: Some(host) } if is_takeover(next, *host) => {
                 Some(witnessed_offline(*host))
             }
+            // Otherwise, assume that the state we see now held throughout the time of doubt.
             Sighting::Doubtful { .. } => Some(next.clone()),
             Sighting::Unknown => None,
         }
@@ -173,7 +187,8 @@ fn witnessed_offline(host: NodeId) -> Observation {
     }
 }
 
-/// Returns `true` if an agent starts or runs in place of the instance on a silent host.
+/// Returns `true` if `next` shows that the cluster has given up on `silent_host`: the host counts
+/// as offline, or a replacement is starting or running.
 fn is_takeover(next: &Observation, silent_host: NodeId) -> bool {
     match &next.state {
         ServiceState::Up(host) => *host != silent_host,
@@ -185,8 +200,9 @@ fn is_takeover(next: &Observation, silent_host: NodeId) -> bool {
     }
 }
 
-/// Keeps the first text of a lasting cause. Otherwise each attempt of a crash loop, and each tick
-/// of a countdown, would be an interval.
+/// While an agent stays down for the same kind of reason, copies the cause from `past` to `next` so
+/// that their intervals can be joined. Otherwise each attempt of a crash loop, and each tick of a
+/// countdown in the cause's text, would begin a new interval.
 fn keep_cause(past: &Observation, next: &mut Observation) {
     let (ServiceState::Down(past), ServiceState::Down(next)) = (&past.state, &mut next.state)
     else {

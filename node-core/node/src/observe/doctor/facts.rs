@@ -58,7 +58,8 @@ impl DoctorFacts<'_> {
         sources
     }
 
-    /// Reports the nearby members of the join key's cluster, and their refusal of the key.
+    /// Reports on the join key as if it were a discovery source: whether members of its cluster are
+    /// nearby, and whether one of them has refused the key.
     fn join_key_report(&self) -> SourceReport {
         let pairing = &self.views.pairing;
 
@@ -101,7 +102,8 @@ impl DoctorFacts<'_> {
         }
     }
 
-    /// Checks if `listen` excludes the address at which `peer` reaches this machine.
+    /// Checks whether the `listen` setting leaves out the local address that `peer` would connect
+    /// to.
     ///
     /// Returns the excluded address or address family as text, and the address to add to `listen`.
     /// Returns `None` if this node listens there, as far as known.

@@ -26,13 +26,13 @@ use crate::base::{Base, ticks::Ticks};
 const INTERVAL: Duration = Duration::from_secs(20);
 /// Age from which a reading is no longer current: three missed intervals.
 const MAX_AGE: Duration = Duration::from_mins(1);
-/// Folders of file systems that are not disks.
+/// Folders under which virtual file systems are mounted.
 const VIRTUAL_FOLDERS: [&str; 4] = ["/dev", "/proc", "/run", "/sys"];
-/// Folder among these in which desktops mount removable disks.
+/// Exception to `VIRTUAL_FOLDERS`: desktops mount removable disks here.
 const MEDIA_FOLDER: &str = "/run/media";
 
-/// Latest sample of each disk, with its time; cheap to clone. A separate task reads the disks,
-/// because a lost network share blocks its reader.
+/// Latest sample of each disk; cheap to clone. A separate task takes the samples, because reading
+/// an unreachable network share blocks, which must not hold up the other metrics.
 #[derive(Clone, Debug, Default)]
 pub(super) struct UsedDisks {
     readings: Arc<Mutex<BTreeMap<MetricSource, DiskReading>>>,
@@ -125,7 +125,7 @@ fn sample_disk(point: &Path) -> Option<Sample> {
     let share = percent(capacity.saturating_sub(free), capacity)?;
     let values = vec![(Metric::DiskShare, share)];
 
-    // Canonical paths of Windows have a prefix that people do not write.
+    // On Windows, a canonical path begins with `\\?\`, which would only confuse the user.
     let name = point.to_string_lossy().trim_start_matches(r"\\?\").to_owned();
     Some(Sample { source: MetricSource::Disk(name), values, latency: None })
 }
@@ -151,7 +151,7 @@ fn is_same_disk(folder: &Path, path: &Path) -> bool {
     folder_device == path_device
 }
 
-/// A canonical path begins with its drive.
+/// On Windows, a canonical path begins with its drive, so we take all its ancestors to be on it.
 #[cfg(windows)]
 fn is_same_disk(_folder: &Path, _path: &Path) -> bool {
     true

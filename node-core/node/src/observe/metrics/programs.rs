@@ -7,9 +7,11 @@ use std::{collections::BTreeMap, fs, iter, process, time::Instant};
 
 use super::gather::to_f32;
 
-/// Minimum load, in percent of one CPU, to search for its cause and to name a program.
+/// Threshold in percent of one CPU. We search only while the unexplained load is at least this
+/// high, and report only programs that use at least this much.
 const MIN_PERCENT: f32 = 25.0;
-/// Seconds between two readings, each of which opens a file per process: half a slice.
+/// Seconds between two readings of the process table, each of which opens a file per process. This
+/// gives two readings for each stored record of ten seconds.
 const INTERVAL_S: u64 = 5;
 /// Maximum number of names per reading.
 const MAX_PROGRAMS: usize = 3;
@@ -19,7 +21,7 @@ const MAX_DEPTH: usize = 64;
 /// Processes by id.
 type ProcessStats = BTreeMap<u32, ProcessStat>;
 
-/// Measures other programs.
+/// Finds busy programs by comparing two readings of the process table.
 #[derive(Debug, Default)]
 pub(super) struct ProgramMeter {
     /// Previous reading; `None` while the machine is quiet.
@@ -34,7 +36,7 @@ pub(super) struct ProgramLoad {
     pub(super) name: String,
     /// Percent of one CPU.
     pub(super) percent: f32,
-    /// Length of the span, which ends now.
+    /// Number of seconds, up to now, over which the load was averaged.
     pub(super) seconds: u64,
 }
 
@@ -50,8 +52,9 @@ struct ProcessStat {
 }
 
 impl ProgramMeter {
-    /// Returns the busiest programs if `second` ends an interval. `other_percent` is the load that
-    /// agents and jobs do not explain, in percent of one CPU.
+    /// Called every second. Returns the busiest programs at the end of each interval, and an empty
+    /// list otherwise. `other_percent` is the load that agents and jobs do not explain, in percent
+    /// of one CPU.
     pub(super) fn measure(&mut self, second: u64, other_percent: f32) -> Vec<ProgramLoad> {
         let is_busy = other_percent >= MIN_PERCENT;
         let stays_busy = self.was_busy && is_busy;
@@ -60,7 +63,8 @@ impl ProgramMeter {
         let ends_interval = (second + 1).is_multiple_of(INTERVAL_S);
         let baseline = if ends_interval { self.baseline.take() } else { None };
         let Some((since, before)) = baseline else {
-            // A single busy second is not worth a reading.
+            // Take the first reading once the load has lasted two seconds; a brief spike is not
+            // worth it.
             if stays_busy && self.baseline.is_none() {
                 self.baseline = Some((Instant::now(), read_processes()));
             }
@@ -92,8 +96,9 @@ impl ProgramMeter {
     }
 }
 
-/// Sums the CPU time between two readings by name. Processes that the process `node` started, and
-/// those in containers, are left out, since they may count for an agent already.
+/// Sums the CPU time between two readings by program name. `node` is our own process id. Our
+/// descendants and processes in containers are left out, because they may be counted for an agent
+/// already.
 fn ticks_by_name(
     before: &ProcessStats,
     after: &ProcessStats,
@@ -107,6 +112,7 @@ fn ticks_by_name(
             continue;
         }
 
+        // An orphan gets a new parent but keeps its process group, so check the group's leader too.
         let is_started_by_node =
             descends_from(after, *id, node) || descends_from(after, stat.group, node);
         if !is_started_by_node && !is_in_container(*id) {
@@ -156,7 +162,7 @@ fn parse_stat(stat: &str) -> Option<ProcessStat> {
     let system_ticks: u64 = fields.next()?.parse().ok()?;
     let ticks = user_ticks.saturating_add(system_ticks);
 
-    // Threads of the kernel carry a number after a slash.
+    // Group kernel threads such as `kworker/0:1` under the name before the slash.
     let name = name.split('/').next()?.replace(char::is_control, "");
     Some(ProcessStat { name, parent, group, ticks })
 }

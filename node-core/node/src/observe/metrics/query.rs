@@ -18,11 +18,11 @@ use crate::rpc::PeerQuery;
 pub enum MetricQuery {
     /// Time series.
     Series(SeriesQuery),
-    /// Latest value of each metric for every subject.
+    /// Latest value of each metric for every subject, that is, for the node and each of its agents.
     Latest,
     /// Average of each metric for every subject over a number of seconds.
     Averages(u32),
-    /// End of the copy of another member's history.
+    /// Time up to which the responding node has copied this member's history.
     CopyEnd(NodeId),
 }
 
@@ -37,7 +37,7 @@ impl PeerQuery for MetricQuery {
 /// Query for the history of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeriesQuery {
-    /// Node that measured. Any other node answers from its copy.
+    /// Node whose metrics are wanted. If another node gets the query, it answers from its copy.
     pub node: NodeId,
     pub sources: SeriesSources,
     pub window: MetricsWindow,
@@ -60,7 +60,7 @@ pub struct MetricsWindow {
 }
 
 impl MetricsWindow {
-    /// Returns the seconds of the window.
+    /// Returns the range that the window covers, in seconds since the Unix epoch.
     pub(crate) fn span(self) -> Range<u64> {
         self.from..self.from.saturating_add(u64::from(self.step) * u64::from(self.count))
     }
@@ -71,7 +71,7 @@ impl MetricsWindow {
         second - seconds_into_step
     }
 
-    /// Iterates over the first seconds of the steps.
+    /// Iterates over the start times of the steps.
     pub(crate) fn steps(self) -> impl Iterator<Item = u64> {
         (0..u64::from(self.count)).map(move |index| self.from + index * u64::from(self.step))
     }
@@ -95,7 +95,8 @@ pub enum SeriesSources {
 }
 
 impl SeriesSources {
-    /// Returns `true` if a source is selected, whatever its usage.
+    /// Returns `true` if `source` is always selected. For `Load`, the store adds the busiest
+    /// agents, jobs and programs separately.
     pub(super) fn has(&self, source: &MetricSource) -> bool {
         match self {
             Self::Node => *source == MetricSource::Node,
@@ -106,8 +107,8 @@ impl SeriesSources {
     }
 }
 
-/// Returns the number of `source` among the replicas of `service`; `None` for any other source.
-/// The single instance of a service counts as its first replica.
+/// Returns which replica of `service` a source is: 2 for `web.2`, and 1 for a plain `web` without
+/// replicas. Returns `None` if the source does not belong to the service.
 pub(crate) fn replica_number(source: &MetricSource, service: &Name) -> Option<u32> {
     let MetricSource::Agent(name) = source else { return None };
 
@@ -152,8 +153,8 @@ pub struct MetricValue {
 }
 
 impl MetricResponse {
-    /// Maximum number of points of a query, which are held in memory. With the default steps, it
-    /// suffices for all metrics of about 150 agents.
+    /// Maximum number of data points in a query, limited because they are all held in memory. With
+    /// the default steps, this is enough for all metrics of about 150 agents.
     pub const MAX_POINTS: u64 = 500_000;
 }
 

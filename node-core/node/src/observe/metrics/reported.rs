@@ -33,8 +33,8 @@ impl ReportedMetrics {
     /// Maximum number of metrics of an agent. It is about the number of built-in metrics, with room
     /// for new names after an update of the agent.
     const MAX_METRICS: usize = 16;
-    /// Time for which a value stays valid without a further report. A program that hangs should
-    /// show no metrics.
+    /// Time for which a value stays valid without a further report. Values expire so that a hung
+    /// program does not appear to be still reporting.
     const VALIDITY: Duration = Duration::from_mins(1);
     /// Time for which a name counts toward the maximum, which is as long as its series stays in
     /// memory.
@@ -58,7 +58,7 @@ impl ReportedMetrics {
         Ok(())
     }
 
-    /// Returns the valid values of an instance.
+    /// Returns the unexpired values that the instance `epoch` of `agent` has reported.
     pub(super) fn values(
         &self,
         agent: &Name,
@@ -74,7 +74,8 @@ impl ReportedMetrics {
             .map(|(name, report)| (Metric::Own(*name), report.value))
     }
 
-    /// Drops names whose series have ended.
+    /// Forgets the metrics that were not reported within `RETENTION`, which makes room for new
+    /// names.
     pub(super) fn remove_expired(&mut self, now: Instant) {
         self.0.retain(|_, reports| {
             reports.retain(|_, report| now.duration_since(report.at) < Self::RETENTION);

@@ -28,8 +28,9 @@ const CLASSES: [(Metric, &str); 4] = [
     (Metric::AgentServerErrors, "5xx"),
 ];
 
-/// Adds the traffic of the agents on this node to their samples, and adds samples for the other
-/// agents whose requests this node records.
+/// Adds the traffic of local agents to their samples. This node may also have to record requests
+/// for an agent that does not run here, for example because it runs nowhere; such an agent gets a
+/// new sample.
 pub(super) fn add_traffic(
     collected: &mut CollectedMetrics,
     table: &TrafficTable,
@@ -39,7 +40,7 @@ pub(super) fn add_traffic(
     let mut unrecorded = table.take_unrecorded();
     let CollectedMetrics { samples, vitals, agents, .. } = collected;
 
-    // The samples of agents come first, in the order of their counters.
+    // `samples` begins with one sample for each of `agents`, in the same order.
     for (sample, agent) in samples.iter_mut().zip(agents) {
         let load = loads.remove(&agent.name).unwrap_or_default();
         let traffic = unrecorded.remove(&agent.name).unwrap_or_default();
@@ -52,11 +53,13 @@ pub(super) fn add_traffic(
         }
     }
 
-    // The remaining agents do not run here. If this node records their requests in place of a host,
-    // it also has to raise the alert about their errors.
+    // The remaining agents do not run here. An *adopted* agent runs nowhere, and this node records
+    // its failed requests, so it must also raise the alert about them.
     for (agent, load) in &loads {
         if load.is_adopted && load.minute.errors() > 0 && !excluded.has(agent) {
             vitals.readings.extend(error_reading(agent, load));
+
+            // An empty entry makes the loop below add a sample even in a second without requests.
             unrecorded.entry(agent.clone()).or_default();
         }
     }
@@ -66,6 +69,7 @@ pub(super) fn add_traffic(
             continue;
         }
 
+        // There is no local instance to tell us the agent's kind, so infer it from the traffic.
         let kind = if traffic.counts.tokens > 0 { AgentKind::Model } else { AgentKind::Web };
         let connections = loads.get(&agent).map_or(0, |load| load.connections);
         let mut values = Vec::new();
@@ -76,7 +80,8 @@ pub(super) fn add_traffic(
     }
 }
 
-/// Adds the metrics that apply to the kind. Failed requests and failed messages share a metric.
+/// Adds the traffic metrics that make sense for this kind of agent. Failed HTTP requests are added
+/// to `AgentErrors`, which may already count failed messages.
 fn add_values(
     values: &mut Vec<(Metric, f32)>,
     kind: AgentKind,
@@ -105,7 +110,8 @@ fn add_values(
     }
 }
 
-/// Returns the percentage of failed requests in the last minute; `None` for too few requests.
+/// Returns the input for the alert on errors: the percentage of requests that failed in the last
+/// minute. Returns `None` if there were too few requests to judge.
 fn error_reading(agent: &Name, load: &AgentLoad) -> Option<(AlertRule, Subject, Option<f32>)> {
     let requests = load.minute.requests();
     if requests < AlertRule::MIN_CALLS {

@@ -39,7 +39,8 @@ pub(crate) async fn export(
     requests: RequestQueue,
     inputs: mpsc::Sender<Input>,
 ) {
-    // The current batch, which stays here until it needs no further attempt.
+    // The current batch. It is kept for retries until the collector accepts it or rejects it for
+    // good.
     let mut spans = Vec::new();
     loop {
         let collector = values.borrow_and_update().trace_endpoint.clone();
@@ -51,6 +52,7 @@ pub(crate) async fn export(
                     sleep(INTERVAL).await;
                     origin
                 }
+                // No collector is configured, so wait until the settings change.
                 None => pending().await,
             }
         };
@@ -79,7 +81,8 @@ fn take_spans(traces: &Traces) -> Vec<(TraceId, TraceSpan)> {
     spans
 }
 
-/// Sends spans to a collector; returns `false` if they have to be sent again.
+/// Sends spans to the collector at `origin`. Returns `true` if we are done with them, because they
+/// were accepted or rejected for good, and `false` if they should be sent again.
 async fn send(origin: &str, spans: &[(TraceId, TraceSpan)], requests: &RequestQueue) -> bool {
     // The read fails only while the node stops. The ids then stand in for the names.
     let names = requests.read(node_names).await.unwrap_or_default();

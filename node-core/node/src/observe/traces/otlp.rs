@@ -15,8 +15,8 @@ const SERVER: u32 = 2;
 /// `STATUS_CODE_ERROR`.
 const ERROR: u32 = 2;
 
-/// Returns an `ExportTraceServiceRequest`. Agents are services, and nodes are hosts with the names
-/// in `names`.
+/// Encodes spans as an `ExportTraceServiceRequest`. Each agent becomes an OpenTelemetry *service*,
+/// and each node a *host*, whose name is looked up in `names`.
 pub(super) fn document(spans: &[(TraceId, TraceSpan)], names: &BTreeMap<NodeId, String>) -> Value {
     let mut services: BTreeMap<(&Name, NodeId), Vec<Value>> = BTreeMap::new();
     for (trace, span) in spans {

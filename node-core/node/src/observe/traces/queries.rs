@@ -80,8 +80,8 @@ pub(super) fn register(rpc: &NodeRpc, traces: &Traces) {
     });
 }
 
-/// Returns the offset of another clock in microseconds; zero if the round trip explains the
-/// difference.
+/// Returns by how many microseconds a peer's clock is ahead of ours. Returns zero if the difference
+/// is small enough to be just network delay.
 fn offset_us(peer_us: u64, sent_us: u64, round_trip: Duration) -> i64 {
     // The peer is assumed to have read its clock halfway through the round trip.
     let half = i64::try_from(round_trip.as_micros() / 2).unwrap_or(i64::MAX);

@@ -11,7 +11,8 @@ use ts_rs::TS;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct TraceSpan {
     pub id: SpanId,
-    /// Span that caused this span. Spans of programs are not stored.
+    /// Span that caused this span. It may be missing from the trace, because Covey does not store
+    /// the spans that programs create themselves.
     pub parent: Option<SpanId>,
     /// Operation, such as `GET /photos`, `agent.call greet` or `task 17`.
     pub name: String,

@@ -19,14 +19,16 @@ use parking_lot::Mutex;
 
 use super::TrafficEntry;
 
-/// Maximum number of meters. Each takes 9.5 kB, and clients choose the names.
+/// Maximum number of meters. Each takes 9.5 kB, and a client could create any number of them by
+/// requesting made-up agent names.
 const MAX_METERS: usize = 4_096;
 /// Status of a request whose client left before the response, as in the logs of nginx.
 const CLIENT_LEFT: u16 = 499;
 
 /// Counters of one agent since the last report.
 ///
-/// A connection to the agent keeps its meter, so counting a request takes three atomic additions.
+/// Each connection to the agent holds a reference to the meter, so counting a request needs no lock
+/// or lookup, only three atomic additions.
 #[derive(Debug)]
 pub(crate) struct TrafficMeter {
     /// Responses by class, from 2xx to 5xx.
@@ -40,7 +42,8 @@ pub(crate) struct TrafficMeter {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TrafficMeters(Arc<Mutex<BTreeMap<Name, Arc<TrafficMeter>>>>);
 
-/// Request that is not counted yet. Dropping it counts a client that left.
+/// A request in progress. If it is dropped before it is finished, the client has disconnected, and
+/// the request is counted with the status `CLIENT_LEFT`.
 #[derive(Debug)]
 pub(crate) struct PendingCount<'a> {
     meters: &'a TrafficMeters,
@@ -75,7 +78,8 @@ impl TrafficMeter {
             400..=499 => client_errors,
             _ => server_errors,
         };
-        // Pairs with the `Acquire` in `take`, which thus sees the latency of each response it sees.
+        // Pairs with the `Acquire` in `take`: if `take` sees this response, it also sees its
+        // latency.
         class.fetch_add(1, Ordering::Release);
     }
 
@@ -100,7 +104,8 @@ impl TrafficMeter {
 }
 
 impl TrafficMeters {
-    /// Returns the meter of an agent. Beyond `MAX_METERS`, the counts of the meter are not read.
+    /// Returns an agent's meter, and creates it if necessary. Once there are `MAX_METERS`, a new
+    /// agent gets a throwaway meter that is never read.
     pub(crate) fn meter(&self, agent: &Name) -> Arc<TrafficMeter> {
         let mut meters = self.0.lock();
         if meters.len() >= MAX_METERS && !meters.contains_key(agent) {
@@ -119,7 +124,8 @@ impl TrafficMeters {
     pub(crate) fn take(&self) -> BTreeMap<Name, TrafficEntry> {
         let mut meters = Vec::new();
         self.0.lock().retain(|agent, meter| {
-            // A meter that no connection shares cannot count any more, so it is read one last time.
+            // If only the map holds a meter, no connection uses it. Remove it, but read it one last
+            // time.
             let is_shared = Arc::strong_count(meter) > 1;
             meters.push((agent.clone(), Arc::clone(meter)));
             is_shared
@@ -135,7 +141,7 @@ impl PendingCount<'_> {
         self.agent = agent.map(Cow::Owned);
     }
 
-    /// Counts the response in the meter of a connection, without a lookup.
+    /// Like `finish`, but saves the lookup for a caller that holds the agent's meter already.
     pub(crate) fn finish_in(&mut self, meter: &TrafficMeter, status: u16) {
         if self.agent.take().is_some() {
             meter.count(status, self.started_at.elapsed());

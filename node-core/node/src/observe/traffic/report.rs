@@ -11,28 +11,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::rpc::PeerQuery;
 
-/// Traffic that entered the cluster by one node since the previous report of that node.
+/// Traffic that entered the cluster through one node since that node's previous report.
 ///
-/// A report is repeated only to the recorders of its entries. Any other member that misses it lacks
-/// that second in its figures of the last minute.
+/// A lost report is sent again only to the recorders of its entries. If another member misses it,
+/// its live figures merely lack that second.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TrafficReport {
     /// Agents and replicas with traffic; a name may occur several times.
     pub(crate) agents: Vec<(Name, TrafficEntry)>,
-    /// Time of the report in microseconds, by which a repetition is recognised.
+    /// Time of the report in microseconds. Receivers use it as an id, to detect duplicates.
     pub(crate) id: u64,
 }
 
 impl TrafficReport {
-    /// Number of reports that a sender keeps for repetition: two minutes, longer than a silent
-    /// member stays up. Beyond it, the oldest report is dropped.
+    /// Number of reports that a sender keeps for resending, before it drops the oldest. They span
+    /// two minutes, which is longer than it takes to declare a silent member down.
     pub(crate) const MAX_PENDING: usize = 120;
 }
 
 impl PeerQuery for TrafficReport {
     const NAME: &'static str = "traffic";
     const ROLE: Role = Role::Worker;
-    /// Shorter than the interval of reports, which a silent member must not delay.
+    /// Shorter than the time between reports, so that a silent member cannot delay the next one.
     const TIMEOUT: Duration = Duration::from_millis(500);
     type Response = ();
 }
@@ -41,7 +41,7 @@ impl PeerQuery for TrafficReport {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TrafficEntry {
     pub(crate) counts: TrafficCounts,
-    /// Responses by bucket of a histogram of response times.
+    /// Histogram of response times, as pairs of a bucket's index and its count.
     pub(crate) latency: Vec<(u16, u32)>,
     pub(crate) latency_sum_ns: u64,
     /// Open TCP connections, upgraded connections, and requests in flight.
@@ -57,9 +57,9 @@ pub(crate) struct TrafficEntry {
 pub(crate) struct TrafficCounts {
     /// Responses by class, from 2xx to 5xx.
     pub(crate) responses: [u64; 4],
-    /// Tokens that a model server wrote.
+    /// Tokens that a language model has generated.
     pub(crate) tokens: u64,
-    /// Time in which the server wrote these tokens, in milliseconds.
+    /// Time that it took to generate these tokens, in milliseconds.
     pub(crate) tokens_ms: u64,
 }
 

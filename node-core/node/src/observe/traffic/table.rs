@@ -19,9 +19,10 @@ use parking_lot::Mutex;
 use super::{TrafficCounts, TrafficReport};
 use crate::rpc::NodeRpc;
 
-/// Period of the figures in views, and of the share of errors.
+/// Period over which the traffic figures and the error rate are computed.
 const WINDOW: Duration = Duration::from_mins(1);
-/// Time for which the connections in a report count as open: three missed reports.
+/// If a node sends no report for this long, which is three reports, we assume that its connections
+/// have closed.
 const CONNECTIONS_TTL: Duration = Duration::from_secs(3);
 
 /// Recent traffic of all agents; cheap to clone.
@@ -36,8 +37,9 @@ struct TrafficState {
     agents: BTreeMap<Name, RecentTraffic>,
     /// Counts of the requests that entered by this node since its start.
     totals: BTreeMap<Name, TrafficCounts>,
+    /// Traffic for which this node is the recorder, until `take_unrecorded` collects it.
     unrecorded: BTreeMap<Name, UnrecordedTraffic>,
-    /// Ids of the latest reports of each member, newest first.
+    /// Ids of each member's latest reports, newest first; used to detect duplicates.
     seen: BTreeMap<NodeId, VecDeque<u64>>,
 }
 
@@ -54,7 +56,7 @@ struct RecentTraffic {
     reports: VecDeque<(Instant, TrafficCounts)>,
     /// Open connections, by the node at which they entered the cluster.
     connections: BTreeMap<NodeId, OpenConnections>,
-    /// `true` if this node records the metrics although it does not run the agent.
+    /// `true` if no node runs the agent, and this node was chosen to record its metrics.
     is_adopted: bool,
 }
 
@@ -70,7 +72,7 @@ pub(crate) struct AgentLoad {
     /// Counts of the last minute.
     pub(crate) minute: TrafficCounts,
     pub(crate) connections: u32,
-    /// `true` if this node records the metrics although it does not run the agent.
+    /// `true` if no node runs the agent, and this node was chosen to record its metrics.
     pub(crate) is_adopted: bool,
 }
 
@@ -105,6 +107,8 @@ impl TrafficTable {
         seen.truncate(2 * TrafficReport::MAX_PENDING);
 
         state.record(&report, self.me);
+
+        // A report lists all of its sender's open connections, so forget the previous numbers.
         for traffic in state.agents.values_mut() {
             traffic.connections.remove(&from);
         }
@@ -132,7 +136,8 @@ impl TrafficTable {
         }
     }
 
-    /// Records the entries of a report in place of their `recorder`, which went down without them.
+    /// Takes over for a `recorder` that went down before it acknowledged `report`: its entries go
+    /// into our own history instead.
     pub(crate) fn record_for(&self, recorder: NodeId, report: &TrafficReport) {
         self.state.lock().record(report, recorder);
     }
@@ -151,7 +156,7 @@ impl TrafficTable {
         state.agents.iter().map(|(agent, traffic)| (agent.clone(), traffic.load())).collect()
     }
 
-    /// Returns the traffic for the history of this node since the previous call.
+    /// Removes and returns the traffic that is waiting to be added to this node's history.
     pub(crate) fn take_unrecorded(&self) -> BTreeMap<Name, UnrecordedTraffic> {
         mem::take(&mut self.state.lock().unrecorded)
     }
@@ -163,7 +168,7 @@ impl TrafficTable {
 }
 
 impl TrafficState {
-    /// Keeps the entries of a report that are meant for `recorder`, for the history of this node.
+    /// Queues the entries that are addressed to `recorder`, to be added to this node's history.
     fn record(&mut self, report: &TrafficReport, recorder: NodeId) {
         for (agent, entry) in &report.agents {
             if entry.recorder != Some(recorder) || entry.counts == TrafficCounts::default() {

@@ -2,7 +2,8 @@
 //!
 //! The *text* of a stack is its compose files together with their variables. The cluster keeps it
 //! beside the specification, so that a person can edit the stack in the form in which it was
-//! written.
+//! written. In the code, `StackSources` is the text itself, and `ProjectDocument` is its metadata:
+//! the file that it came from, and the secrets in which it is stored.
 //!
 //! # Not here
 //!

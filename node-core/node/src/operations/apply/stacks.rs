@@ -1,8 +1,8 @@
-//! Adoption of a project that Compose runs on this computer, and the release of a stack to Compose.
+//! Takes a project over from Docker Compose (*adoption*), and gives a stack back (*release*).
 //!
-//! An adoption is the step of [`apply`](super) for a new stack whose containers or volumes
-//! exist. It makes *grants*: permissions for the stack to use folders of this computer as its data.
-//! Only requests on this computer lead here, so no other member can make a grant.
+//! [`apply`](super) adopts a new stack if its containers or volumes already exist on this computer.
+//! An adoption makes *grants*: permissions for the stack to use local folders as its data. Only
+//! requests made on this computer reach this module, so no other member can make a grant.
 //!
 //! # Not here
 //!

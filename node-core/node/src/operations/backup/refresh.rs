@@ -1,4 +1,4 @@
-//! Snapshot before an operation that must not miss the latest changes to a folder.
+//! Takes a fresh snapshot for an operation that must see the latest changes, such as an export.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::{NodeHandle, base::requests::AskError, work::snapshots::SnapshotQuery
 
 /// Timeout for the gossip about a new snapshot, which usually takes milliseconds.
 const GOSSIP_TIMEOUT: Duration = Duration::from_secs(10);
-/// Interval between two checks.
+/// Interval at which to check whether that gossip has arrived.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Asks `member` for a new snapshot of an agent's folder, and waits until this node knows of it.
@@ -21,6 +21,7 @@ pub(crate) async fn refresh(
 ) -> Result<Option<String>, AskError> {
     let version = match handle.parts.rpc.query(member, &SnapshotQuery(name.clone())).await {
         Some(Ok(Some(version))) => version,
+        // The member has no version of this folder, so there is nothing to wait for.
         Some(Ok(None)) => return Ok(None),
         Some(Err(reason)) => return Ok(Some(format!("a new snapshot failed: {reason}"))),
         None => return Ok(Some("its computer does not respond".to_owned())),

@@ -23,10 +23,11 @@ pub(crate) struct DataOperations {
     names: Arc<Mutex<BTreeSet<Name>>>,
 }
 
-/// Claim of one operation on agent names; released on drop.
+/// Exclusive claim on the agents that one operation works on; released on drop.
 struct ClaimedNames {
     /// Names that any operation has claimed.
     all_names: Arc<Mutex<BTreeSet<Name>>>,
+    /// Names that this operation has claimed.
     own_names: BTreeSet<Name>,
 }
 
@@ -79,6 +80,7 @@ impl DataOperations {
             // once.
             drop(claim);
 
+            // Sending fails if the caller is gone. Nobody would see an error then, so report it.
             if let Err(undelivered) = reply.send(outcome)
                 && let Err(error) = undelivered
             {

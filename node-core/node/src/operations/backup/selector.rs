@@ -25,8 +25,8 @@ pub(super) enum SnapshotSelector {
     At(Wall),
 }
 
-/// Minimum length from which hexadecimal digits that end in `d` count as an id rather than an age
-/// in days. Such an age would be at least 10,000 days.
+/// Length from which a selector such as `12345d` is read as a hexadecimal id rather than an age in
+/// days. As an age, it would be at least 10,000 days.
 const MIN_ID_ONLY_LEN: usize = 6;
 
 impl SnapshotSelector {
@@ -71,6 +71,7 @@ impl SnapshotSelector {
     ) -> Result<&'a SnapshotView, BackupError> {
         let name = history.name.clone();
         let snapshots = &history.snapshots;
+        // The snapshots are sorted newest first, so `find` returns the newest match.
         let mut main_line = snapshots.iter().filter(|snapshot| match snapshot.standing {
             SnapshotStanding::Newest | SnapshotStanding::Earlier => true,
             SnapshotStanding::Removed => !history.has_agent,
@@ -97,8 +98,8 @@ impl SnapshotSelector {
     }
 }
 
-/// Parses a date or a time. Returns the end of the stated second or day, so that a time copied from
-/// the list of snapshots selects that snapshot.
+/// Parses a date or a time, and returns the last millisecond of that day or second. A snapshot
+/// taken at 12:00:05.300 is listed as 12:00:05, and that time has to select it.
 fn parse_time(text: &str, zone: Tz) -> Option<Wall> {
     let (local, zone) = match text.strip_suffix('Z') {
         Some(utc) => (utc, Tz::UTC),

@@ -18,8 +18,8 @@ pub(super) const LOCK_FILE: &str = "covey-export.lock";
 /// Held while a list of targets changes.
 static WRITING: Mutex<()> = Mutex::new(());
 
-/// Returns `true` if the target that should contain `folder`, the folder of one agent, is in the
-/// file `list`, but has neither `folder` nor any other export.
+/// Returns `true` if this node has exported to a target before, but the target has no exports now.
+/// `list` is the file of known targets, and `folder` is one agent's subfolder in the target.
 pub(super) fn has_vanished(list: &Path, folder: &Path) -> io::Result<bool> {
     let Some(target) = folder.parent() else { return Ok(false) };
     if folder.is_dir() || has_any_export(target) {

@@ -30,7 +30,7 @@ pub struct SnapshotView {
     pub id: String,
     pub standing: SnapshotStanding,
     pub taken: Wall,
-    /// Time of the last snapshot that a conflict shares with the newest snapshot, if that is known.
+    /// For a conflict, the time at which it diverged from the newest snapshot, if that is known.
     pub since: Option<Wall>,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -52,20 +52,20 @@ impl SnapshotView {
     }
 }
 
-/// Relation of a snapshot to the data with which the agent continues.
+/// Relation of a snapshot to the agent's current data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum SnapshotStanding {
     Newest,
-    /// Snapshot of the history.
+    /// Ancestor of the newest snapshot.
     Earlier,
     /// Changes that the running agent lacks; kept until a person decides.
     Conflict,
-    /// Conflict with only the last seconds of a computer that crashed.
+    /// Minor conflict: only what a computer wrote in the last seconds before it crashed.
     LastSeconds,
     /// Data of a removed agent of the same name.
     Removed,
-    /// Earlier snapshot of the other side of a conflict, or of a removed agent.
+    /// Ancestor of a `Conflict`, `LastSeconds` or `Removed` snapshot.
     Superseded,
 }
 
@@ -76,7 +76,7 @@ impl SnapshotStanding {
     }
 }
 
-/// Wait of an agent whose newest data may be on an absent node only.
+/// State of an agent that does not start, because only an absent node may have its newest data.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DataWaitView {
     /// Node for which the agent waits.
@@ -161,13 +161,13 @@ pub struct EditedFiles {
     pub step: EditsStep,
 }
 
-/// Step after which a stack uses its [`EditedFiles`].
+/// Action that is needed for a stack to use its [`EditedFiles`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub enum EditsStep {
-    /// The stack runs on the original folders, and has started before the edits.
+    /// The stack runs on the original folders, so a restart makes it read the edits.
     Restart,
-    /// The stack has continued elsewhere, and the files can be put into its data.
+    /// The stack has moved to another computer, and the edits can be merged into its data.
     Send,
     /// A person has to choose one side, for this reason.
     Choose { reason: String },
@@ -184,7 +184,7 @@ pub struct WrittenSnapshot {
     /// Folders and volumes of the agent that the snapshot does not include; empty if only a single
     /// path was requested.
     pub unprotected: Vec<UnprotectedPlace>,
-    /// Sentences on the compose text and the secret files of an exported stack.
+    /// Notes for the user about an exported stack's compose text and secret files.
     pub notes: Vec<String>,
 }
 
@@ -207,6 +207,6 @@ pub struct ImportedData {
     pub missing_secrets: Vec<SecretName>,
     /// Folders and volumes of the agent whose files the export does not have.
     pub unprotected: Vec<UnprotectedPlace>,
-    /// Sentences on the folders and the compose text of a stack.
+    /// Notes for the user about a stack's folders and compose text.
     pub notes: Vec<String>,
 }

@@ -17,7 +17,7 @@ pub(crate) enum RetireError {
     /// The agents have not moved in time: try again.
     #[error("{} agents have not moved", agents.len())]
     HandOverIncomplete { agents: Vec<Name> },
-    /// The snapshots of the member are unknown: try again.
+    /// The member did not answer, so it may have snapshots that would be lost: try again.
     #[error("computer {} did not list its snapshots", member.short())]
     Silent { member: NodeId },
     /// Only another admin can remove this node: switch one on.
@@ -30,7 +30,7 @@ pub(crate) enum RetireError {
 }
 
 impl RetireError {
-    /// Tells the person, as part of a refusal, that agents may have been handed over already.
+    /// Adds a note to a `DataAtRisk` error that agents may have been handed over already.
     pub(crate) fn after_hand_over(mut self) -> Self {
         if let Self::DataAtRisk { risks } = &mut self {
             risks.push("Agents of this computer may already have moved or restarted".to_owned());

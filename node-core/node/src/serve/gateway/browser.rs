@@ -20,15 +20,16 @@ const READ_LEN: usize = 16 << 10;
 /// Meaning of the first bytes of a client.
 #[derive(Debug)]
 pub(super) enum Opening {
-    /// Another protocol, a client that is no browser, or a page of the port itself.
+    /// Not HTTP, not from a browser, or from a page that this same port has served.
     Harmless,
-    /// Request of a browser for a page of another origin, with its headers.
+    /// Request that a page of another origin has made the browser send, with its headers.
     ForeignPage(HeaderMap),
-    /// Request of a browser under a foreign name (DNS rebinding), or a head without an end.
+    /// Browser request with a foreign host name (DNS rebinding), or an incomplete or oversized
+    /// head.
     Refused,
 }
 
-/// Reads the first bytes of a client, and returns the bytes for the agent with their meaning.
+/// Reads and classifies a client's first bytes. Also returns the bytes to forward to the agent.
 ///
 /// Meanwhile the client gets all that the agent sends, because in some protocols the server speaks
 /// first.
@@ -66,7 +67,7 @@ pub(super) async fn read_opening(
     }
 }
 
-/// Makes the request of a browser the last of its connection, and returns other bytes unchanged.
+/// Rewrites a browser's request to `Connection: close`. Returns any other bytes unchanged.
 ///
 /// Only the first request is checked. A foreign page could otherwise open a link, which passes, and
 /// then send a form on the same connection. Pages cannot change the header `Connection`.
@@ -93,8 +94,8 @@ fn find_ignoring_case(bytes: &[u8], text: &[u8]) -> Option<usize> {
     bytes.windows(text.len()).position(|window| window.eq_ignore_ascii_case(text))
 }
 
-/// Returns the meaning of the first bytes; `None` while they are the incomplete head of a request.
-/// A browser needs a host name that `is_own_host` accepts.
+/// Classifies a client's first bytes; `None` if more are needed to complete the request's head. A
+/// browser is refused unless `is_own_host` accepts its `Host` header.
 pub(super) fn classify(bytes: &[u8], is_own_host: fn(&str) -> bool) -> Option<Opening> {
     // A browser always begins with `METHOD /path HTTP/1.1`.
     let Some(method) = request_method(bytes) else { return Some(Opening::Harmless) };

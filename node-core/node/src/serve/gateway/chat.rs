@@ -21,11 +21,11 @@ const MAX_RESPONSE_LEN: usize = 1 << 20;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ChatReply {
     pub(crate) text: String,
-    /// `true` if the answer ends at the limit of tokens or of the context.
+    /// `true` if the answer was cut off by the token limit or the context length.
     pub(crate) is_truncated: bool,
-    /// Tokens of the request; 0 if the server states no usage.
+    /// Tokens in the request; 0 if the server reports no usage.
     pub(crate) input_tokens: u64,
-    /// Tokens of the answer; 0 if the server states no usage.
+    /// Tokens in the answer; 0 if the server reports no usage.
     pub(crate) output_tokens: u64,
     pub(crate) server: ServedBy,
 }
@@ -33,8 +33,8 @@ pub(crate) struct ChatReply {
 /// Reason why a chat has no answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ChatError {
-    /// The gateway or the server responded with an error. With a status from 400 to 499, other than
-    /// 429, the same request fails again.
+    /// The gateway or the server responded with an error. After a 4xx status other than 429,
+    /// repeating the request is pointless.
     #[error("{message}")]
     Refused { status: StatusCode, message: String },
     /// The response broke off, is too long, or is not JSON.

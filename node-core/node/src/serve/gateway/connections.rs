@@ -136,6 +136,7 @@ impl Connections {
             let mut table = self.0.lock();
             table.idle.retain(|idle| idle.opened.elapsed() < LIFETIME);
             if table.idle.is_empty() {
+                // This task ends here. Clearing its handle makes `keep` start a new one.
                 table.expiry = None;
                 return;
             }

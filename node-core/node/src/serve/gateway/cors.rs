@@ -18,7 +18,7 @@ const TAURI_HOST: &str = "tauri.localhost";
 
 /// Returns `true` for the origin of an application, or of a server on the client's own computer.
 ///
-/// The origin `null` is not local: a website gives it to its frames at will.
+/// The origin `null` is not local, because any website can obtain it with a sandboxed frame.
 pub(super) fn is_local_origin(origin: &str) -> bool {
     match origin.split_once("://") {
         Some(("http" | "https", host)) => is_loopback(host) || host == TAURI_HOST,
@@ -27,7 +27,8 @@ pub(super) fn is_local_origin(origin: &str) -> bool {
     }
 }
 
-/// Permits the headers that a page asks for. `GET` and `POST` need no permission.
+/// Answers a preflight request by allowing all headers that the page asks for. No methods are
+/// listed, because browsers always allow `GET` and `POST`.
 pub(super) fn answer_preflight(request: &HeaderMap) -> Response {
     let mut response = StatusCode::NO_CONTENT.into_response();
     if let Some(names) = request.get(header::ACCESS_CONTROL_REQUEST_HEADERS) {

@@ -1,8 +1,9 @@
 //! Current addresses of agents on this node, and the clients that are admitted to them.
 //!
-//! The *entrance* is the part of a node that serves agents to devices without Covey. It admits a
-//! device that is on the same link of a *home network*, such as the network in which the node was
-//! paired, or in a subnet that the settings allow. Away from home, the entrance admits no device.
+//! The *entrance* is the part of a node that serves agents to devices without Covey. A *home
+//! network* is one that the node trusts, such as the network in which it was paired. The entrance
+//! admits devices that are directly attached to a home network, or are in a subnet that the
+//! settings allow. While the computer is in no home network, it admits no device.
 
 use std::net::IpAddr;
 
@@ -17,7 +18,7 @@ use crate::settings::NodeSettings;
 #[derive(Clone, Debug)]
 pub(super) struct EntranceTable {
     pub(super) addresses: watch::Sender<Entrance>,
-    /// Home networks in which the computer was when the node last looked.
+    /// Home networks to which the computer was connected at the node's last check.
     pub(super) homes: watch::Sender<Vec<NetworkId>>,
     pub(super) settings: NodeSettings,
 }
@@ -32,7 +33,8 @@ struct Networks<'a> {
     allowed: &'a Subnets,
 }
 
-/// Reverse proxies whose statements about their clients are believed; by default, none.
+/// Reverse proxies whose `X-Forwarded-*` headers are trusted. The list is read from the settings;
+/// the default value has no settings, and trusts no proxy.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TrustedProxies(Option<NodeSettings>);
 
@@ -56,8 +58,9 @@ impl EntranceTable {
         })
     }
 
-    /// Returns `true` if the gateway would pass an outsider off as a local client. A stack sees all
-    /// clients of the gateway at a private address, which its own rules may trust.
+    /// Returns `true` if forwarding would make a client from the internet look local to `agent`. A
+    /// stack sees all clients of the gateway at a private address, which its access rules may
+    /// trust.
     pub(super) fn would_disguise(&self, peer: IpAddr, agent: &Name) -> bool {
         self.addresses.borrow().stacks.contains(agent)
             && !is_private(peer, &self.settings.values().allowed_subnets)
@@ -97,8 +100,9 @@ impl Networks<'_> {
         is_in_home_network
     }
 
-    /// Returns `true` if `local_ip` lies in a home network or in an allowed subnet. The latter
-    /// counts only at home, because a foreign network may use the same numbers.
+    /// Returns `true` if devices may connect to this machine's address `local_ip`, because it lies
+    /// in a home network or an allowed subnet. Allowed subnets count only while the computer is at
+    /// home, because a foreign network may use the same address range.
     fn is_open(self, local_ip: IpAddr) -> bool {
         let is_at_home = self.current.iter().any(|network| self.homes.contains(network));
         self.is_home(local_ip) || (is_at_home && self.allowed.contains(local_ip))
@@ -123,8 +127,9 @@ fn is_private(peer: IpAddr, allowed: &Subnets) -> bool {
 
     let IpAddr::V4(ip) = peer.to_canonical() else { return peer.is_loopback() };
 
-    // Both VPNs and internet providers use the range 100.64.0.0/10 (RFC 6598). It counts as private
-    // only if the allowed subnets do not reach beyond it.
+    // Both VPNs and internet providers use 100.64.0.0/10 (RFC 6598). A user who allows just this
+    // range means a VPN. With a wider subnet, such as 0.0.0.0/0, the peer may be a stranger at the
+    // same provider. The address just below the range tells the two cases apart.
     let is_in_shared_range = matches!(ip.octets(), [100, 64..128, ..]);
     if is_in_shared_range {
         return !allowed.contains(BELOW_SHARED_RANGE.into());

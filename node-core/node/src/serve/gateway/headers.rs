@@ -1,7 +1,8 @@
 //! Headers of requests to agents, and of their responses (RFC 9110, section 7.6: intermediaries).
 //!
 //! These functions do three jobs for the gateway: they parse the `Host` header, rewrite a message
-//! for its next hop, and recognise the requests that a foreign web page made a browser send (G3).
+//! for its next hop, and recognise the requests that a foreign web page made a browser send
+//! (invariant G3 in `gateway`).
 
 use std::net::IpAddr;
 
@@ -97,7 +98,7 @@ pub(super) fn prepare(parts: &mut Parts, client: &Downstream, wants_upgrade: boo
     }
 }
 
-/// Sets the headers that describe the client. Only a trusted proxy may state them itself.
+/// Sets the `X-Forwarded-*` headers. Incoming values are kept only if a trusted proxy sent them.
 fn describe_client(headers: &mut HeaderMap, client: &Downstream) {
     if !is_from_proxy(headers, client) {
         let spoofed: Vec<HeaderName> =
@@ -123,8 +124,8 @@ fn describes_client(name: &str) -> bool {
     name == "forwarded" || has_cgi_prefix(name, "x-forwarded-") || has_cgi_prefix(name, "x-real-ip")
 }
 
-/// Whether the name of a header begins with `prefix` for a server with CGI variables. Such a server
-/// does not tell an underscore from a hyphen (RFC 3875, section 4.1.18).
+/// Whether a header's name begins with `prefix`, counting `_` as `-`. CGI-style servers cannot tell
+/// the two apart (RFC 3875, section 4.1.18), so `X_Forwarded_For` could spoof the address too.
 fn has_cgi_prefix(name: &str, prefix: &str) -> bool {
     name.bytes()
         .map(|byte| if byte == b'_' { b'-' } else { byte })
@@ -198,15 +199,17 @@ pub(super) fn is_from_another_site(method: &Method, headers: &HeaderMap) -> bool
     let host = header_text(headers, header::HOST);
     let fetch_site = header_text(headers, FETCH_SITE);
 
-    // Browsers send the `Sec-Fetch-*` headers that identify a link only to loopback hosts. For
-    // other hosts the referer is ignored, since every link to them would otherwise be refused.
+    // Without `Origin`, fall back to `Referer`, but only for loopback hosts. An ordinary link has a
+    // foreign referer too. Only the `Sec-Fetch-*` headers identify it as a link, and browsers do
+    // not send them to other hosts, so every link to those would be refused.
     let mut page_url = header_text(headers, header::ORIGIN);
     if page_url.is_none() && host.is_none_or(is_local) {
         page_url = header_text(headers, header::REFERER);
     }
 
     let is_foreign = match page_url.map(host_of) {
-        // A page with the referrer policy `no-referrer` sends the origin `null` with its own forms.
+        // The origin `null` has an empty host. A page with the referrer policy `no-referrer` sends
+        // that origin even with its own forms.
         Some("") if fetch_site == Some("same-origin") => false,
         Some(page_host) => !host.is_some_and(|host| host.eq_ignore_ascii_case(page_host)),
         None => matches!(fetch_site, Some("cross-site" | "same-site")),

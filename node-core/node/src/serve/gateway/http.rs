@@ -1,8 +1,11 @@
 //! Reverse proxy for HTTP requests to agents.
 //!
-//! Every endpoint calls `Gateway::serve` once it knows the agent of a request. That method refuses
-//! foreign pages, selects an instance, and streams the request and the response. It also relays
-//! upgraded connections, and retries a safe request whose instance is lost.
+//! Every endpoint calls `Gateway::serve` once it knows which agent a request is for. That method
+//! refuses requests from other sites' web pages, selects an instance, and streams the request and
+//! the response. It also relays upgraded connections.
+//!
+//! A request is *repeatable* if it has a safe method, such as `GET`, and no body. Only such a
+//! request is retried when its instance is lost (invariant G1 in `gateway`).
 
 use std::{
     io, mem,
@@ -48,7 +51,7 @@ use crate::{
     rpc::{AgentCallError, Routes},
 };
 
-/// Maximum number of attempts of an idempotent request. A request that crashes its agent must not
+/// Maximum number of attempts of a repeatable request. A request that crashes its agent must not
 /// crash every following instance too.
 pub(super) const MAX_ATTEMPTS: u32 = 3;
 /// Maximum number of headers of a response: above the 180 cookies that a browser keeps for a host.
@@ -57,8 +60,9 @@ const MAX_RESPONSE_HEADERS: usize = 256;
 /// seconds of silence after which a node counts as down.
 pub(super) const ROUTE_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Interval of checks for lost instances. An instance that moves or stops has five seconds to
-/// finish its responses, and is killed within two more.
+/// Interval at which an open connection checks that its instance still exists. An instance that
+/// moves or stops has five seconds to finish its responses, and is killed within two more, so after
+/// this long nothing more can arrive.
 const LOSS_CHECK_INTERVAL: Duration = Duration::from_secs(8);
 
 /// Body of an agent's response. The request is in flight until the body is dropped.
@@ -104,6 +108,7 @@ impl Gateway {
             }
         }
 
+        // `count` records the request in the traffic metrics once its status is known.
         let mut count = self.meters.begin(Some(agent));
         let span = self.begin_span(&mut request);
         let wants_upgrade = is_upgrade(request.headers());
@@ -128,8 +133,8 @@ impl Gateway {
             }
             Err(error) => {
                 let response = error.into_response();
-                // Only server errors count as traffic of the agent. The gateway's other errors are
-                // about requests that belong to no service.
+                // Only a 5xx error counts as the agent's traffic. Other errors, such as an unknown
+                // name, concern no agent, so `assign(None)` leaves them uncounted.
                 if response.status().is_server_error() {
                     count.finish(response.status().as_u16());
                 } else {
@@ -145,7 +150,8 @@ impl Gateway {
         response
     }
 
-    /// Returns the port at which the client of a request sees the pages of other agents.
+    /// Returns the port that other agents' pages have in this client's browser. It is needed to
+    /// recognise such a page by its origin.
     fn port_of_agent_pages(&self, headers: &HeaderMap) -> Option<u16> {
         // Under `NAME.localhost` and `NAME.local`, other agents have the port of this request.
         if let Some(host) = host_of(headers)
@@ -157,7 +163,7 @@ impl Gateway {
         self.endpoint_port.get().copied()
     }
 
-    /// Sends the request. An idempotent request is retried if its connection breaks, or its
+    /// Sends the request. A repeatable request is retried if its connection breaks, or its
     /// instance is lost, before the response.
     async fn forward(
         &self,
@@ -173,9 +179,9 @@ impl Gateway {
         let is_repeatable = parts.method.is_safe() && body.is_end_stream();
         let deadline = Instant::now() + CONNECT_TIMEOUT;
 
-        // Only idempotent requests reuse an idle connection, since the server may close it at any
-        // moment. Other requests still take it from the pool and close it, because single-threaded
-        // servers accept one connection at a time.
+        // The server may close an idle connection at any moment, so only a repeatable request can
+        // risk using one. Other requests take it from the pool just to close it: a single-threaded
+        // server would not accept their new connection while the idle one is open.
         let mut idle = self.take_idle_connection(agent);
         if !is_repeatable || wants_upgrade {
             idle = None;
@@ -189,7 +195,7 @@ impl Gateway {
                 None => Box::pin(self.open_http(agent, wants_upgrade, deadline)).await?,
             };
 
-            // The first attempt takes the body. Only requests without a body are repeated (G1).
+            // The first attempt takes the body. A request with a body gets no second attempt.
             let mut request = Request::new(mem::take(&mut body));
             *request.method_mut() = parts.method.clone();
             *request.uri_mut() = parts.uri.clone();
@@ -319,7 +325,8 @@ impl Gateway {
     }
 }
 
-/// Waits until an instance has had no route at two checks in a row.
+/// Waits until an instance has had no route at two checks in a row. The interval between the two
+/// lets a stopping instance finish its responses.
 async fn wait_for_instance_loss(routes: &Routes, instance: &Instance) {
     let mut missed_checks = 0;
     while missed_checks < 2 {

@@ -1,7 +1,7 @@
-//! Listener at the number of an agent's port, for the devices on the local network.
+//! Listener that offers one of an agent's ports to the devices on the local network.
 //!
-//! It binds each address of the machine separately. A socket for all addresses would collide with
-//! the agent, or with the node, which listens at the same number on loopback.
+//! It binds each of the machine's addresses separately. Binding `0.0.0.0` would fail, because the
+//! agent or the node already listens at the same port on loopback.
 
 use std::{
     collections::{BTreeMap, btree_map::Entry},
@@ -55,12 +55,14 @@ impl LanListener {
     fn refresh(&mut self) {
         match self.bind_addresses() {
             Err(cause) if !self.agent_may_hold_port() => self.record_failure(cause),
+            // Devices reach the port, through our sockets or the agent's own, so clear any problem.
             _ => {
                 self.failures = 0;
                 self.blocked = None;
             }
         }
 
+        // Retry quickly after the first failures, and slowly once the port is reported as blocked.
         let is_retrying = (1..FAILURES_BEFORE_PROBLEM).contains(&self.failures);
         let interval = if is_retrying { BIND_INTERVAL } else { REFRESH_INTERVAL };
         self.refresh_at = Instant::now() + interval;
@@ -132,6 +134,7 @@ impl Listener for LanListener {
                 self.refresh();
             }
 
+            // Accept from whichever socket has a client first.
             let next_client = poll_fn(|context| {
                 self.sockets
                     .values()

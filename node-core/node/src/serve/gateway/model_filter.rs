@@ -1,9 +1,9 @@
 //! Filter in front of a model server. It passes the requests that use a model, and refuses requests
-//! that would manage the server, such as the deletion of a model (G5).
+//! that would manage the server, such as the deletion of a model (invariant G5 in `gateway`).
 //!
-//! The filter runs on the node of the server, behind the tunnels, so no address and no member
-//! bypasses the filter. A connection carries a single request and is never upgraded: the server
-//! reads no request that the filter has not checked.
+//! The filter runs on the server's own node, at the end of every tunnel, so neither a client nor
+//! another member can bypass it. A connection carries a single request and is never upgraded, so no
+//! unchecked request can follow the checked one.
 
 use std::{future::pending, mem};
 
@@ -31,8 +31,8 @@ use crate::serve::models::ModelError;
 
 /// Buffer between the gateway and the filter in bytes, equal to the buffer of a relayed tunnel.
 const PIPE_LEN: usize = 32 << 10;
-/// Maximum number of bytes that are read of a refused request. A client that is still writing when
-/// the connection closes may miss the refusal, and requests of management are far shorter.
+/// Maximum number of bytes to read and discard from a refused request. A client that is still
+/// writing when the connection closes may miss the refusal. Management requests are far shorter.
 const MAX_REFUSED_LEN: usize = 1 << 20;
 
 /// Returns a connection that leads through the filter to `model_server`.
@@ -67,8 +67,8 @@ async fn serve(client_stream: DuplexStream, model_server: impl AsyncRead + Async
         .serve_connection(TokioIo::new(client_stream), service);
 
     let upstream = async {
-        // An error reaches the client through the response or its body. Only `downstream` ends the
-        // exchange, so that the client still gets the rest of the response.
+        // Drive the connection to the server, but never complete: that would end the `select!`
+        // before the client has the whole response. Errors reach the client through that response.
         let _ = upstream.without_shutdown().await;
         pending::<()>().await;
     };
@@ -114,6 +114,7 @@ fn check(request: Request<Incoming>) -> Result<Request, RefusedRequest> {
     parts.uri = target.map(Uri::from).unwrap_or_default();
 
     remove_hop_by_hop(&mut parts.headers);
+    // These headers could make the server act on something other than what was checked above.
     for name in OVERRIDE_HEADERS {
         parts.headers.remove(name);
     }

@@ -16,13 +16,13 @@ use super::{
 };
 
 /// Domains that public DNS does not delegate (RFC 6762, RFC 8375, ICANN), or that home routers
-/// answer themselves. No page of the internet can point such a name at a computer.
+/// answer themselves. A website cannot make such a name resolve to an address of its choice.
 const PRIVATE_DOMAINS: [&str; 7] =
     [".local", ".home.arpa", ".internal", ".lan", ".home", ".localdomain", ".fritz.box"];
 
 impl Gateway {
-    /// Returns the agent for the host `labels.localhost`: the agent with exactly that name, or else
-    /// the agent of the nearest parent domain. Returns `None` if no agent can have the name.
+    /// Returns the agent for the host `{labels}.localhost`. For `api.shop.localhost`, that is the
+    /// agent `api.shop` if it exists, and otherwise `shop`. Returns `None` for an invalid name.
     pub(crate) async fn agent_at(&self, labels: &str) -> Option<Name> {
         let labels = labels.to_ascii_lowercase();
         let name = Name::new(&labels).ok();
@@ -34,8 +34,8 @@ impl Gateway {
             return name;
         }
 
-        // The lookup uses specifications instead of routes, so that the requests of an agent that
-        // is down do not go to the agent of a parent domain.
+        // Look at the specifications, not at what is running. Otherwise requests for `api.shop`
+        // would go to `shop` whenever `api.shop` is down.
         let lookup = self.requests.read(move |node| {
             with_parents(&labels)
                 .filter_map(|domain| Name::new(domain).ok())
@@ -47,12 +47,12 @@ impl Gateway {
         }
     }
 
-    /// Returns the agent that lists the name in a `Host` header among its own.
+    /// Returns the agent whose specification lists the host name in a `Host` header.
     pub(crate) fn owner_of(&self, host: &str) -> Option<Name> {
         self.entrance.addresses.borrow().owner_of(&host_name(host)).cloned()
     }
 
-    /// Returns the replica of the client at `address` if the agent has affinity, and else `None`.
+    /// Chooses the replica for the client at `address`; `None` if the agent has no affinity.
     ///
     /// The choice is by rendezvous hashing. All nodes therefore agree without any state, and the
     /// loss of a replica moves only the clients of that replica.
@@ -86,8 +86,8 @@ fn with_parents(name: &str) -> impl Iterator<Item = &str> {
     std::iter::successors(Some(name), |name| name.split_once('.').map(|(_label, parent)| parent))
 }
 
-/// Returns the agent that a device reaches under `host` at the LAN port: by `NAME.local`, by a name
-/// of its own, or by an IP address if exactly one agent is served.
+/// Returns the agent that a device means by `host` at the LAN port: `NAME.local`, a host name from
+/// the agent's specification, or an IP address if exactly one agent is served.
 pub(super) fn lan_agent(host: &str, entrance: &Entrance) -> Option<Name> {
     let agents = &entrance.web;
     if let Some(name) = strip_domain(host, ".local") {

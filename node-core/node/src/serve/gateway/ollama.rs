@@ -1,4 +1,4 @@
-//! Parts of the API of Ollama that describe a server: the cluster answers them as one Ollama.
+//! Makes the cluster look like a single Ollama server to clients that ask for models or a version.
 //!
 //! The gateway asks every Ollama server in the cluster, and merges their replies. Requests that
 //! name a model are forwarded like those of the other APIs, in [`models`](super::models).
@@ -25,15 +25,16 @@ use crate::serve::models::ModelError;
 
 /// Paths that list the models, the loaded models, and the version.
 const LIST_PATHS: [&str; 3] = ["/api/tags", "/api/ps", "/api/version"];
-/// Paths that manage a server. Their clients get an explanation, in place of an error of the panel.
+/// Paths that manage a server. They are refused here with an explanation; otherwise they would fall
+/// through to the panel, which shares the port.
 const MANAGEMENT_PATHS: [&str; 5] =
     ["/api/pull", "/api/push", "/api/create", "/api/copy", "/api/delete"];
-/// Time for the list of one server. A server that takes longer is left out.
+/// Timeout for one server's list. A server that takes longer is left out.
 const LIST_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum length of the list of one server, in bytes: thousands of models.
 const MAX_LIST_LEN: usize = 1 << 20;
-/// Maximum length of a request to `/api/show` that is parsed as a whole, in bytes. Such a request
-/// has about a hundred.
+/// Maximum length in bytes of a `/api/show` body that `with_model_field` parses. A typical one has
+/// about a hundred bytes.
 const MAX_SHOW_LEN: usize = 64 << 10;
 
 /// Returns `true` for a request about the server itself. The command line of Ollama begins with a
@@ -47,8 +48,8 @@ pub(super) fn is_about_server(path: &str, headers: &HeaderMap) -> bool {
     LIST_PATHS.contains(&path) || MANAGEMENT_PATHS.contains(&path)
 }
 
-/// Returns a request to `/api/show` with its `name` as `model`; `None` for a request that needs no
-/// change. The command line of Ollama sets only this older field.
+/// Renames the field `name` to `model` in the body of a `/api/show` request; `None` if the request
+/// needs no change. Requests are routed by `model`, but Ollama's CLI sets only the older `name`.
 pub(super) fn with_model_field(path: &str, body: &[u8]) -> Option<Bytes> {
     if path != "/api/show" || body.len() > MAX_SHOW_LEN {
         return None;

@@ -19,7 +19,8 @@ use crate::serve::{
 };
 
 impl Gateway {
-    /// Removes the servers on which a reservation keeps the sender of a request from `model`.
+    /// Removes from `agents` the servers on which `model` is reserved for someone other than the
+    /// request's sender.
     ///
     /// # Errors
     ///
@@ -57,8 +58,10 @@ impl Gateway {
         Ok(())
     }
 
-    /// Returns the instances of an agent that this computer may use at the agent's own address. The
-    /// model of such a request is not read, so one reserved model closes its whole server.
+    /// Returns the agent's instances, without model servers that are reserved for someone else.
+    ///
+    /// This covers requests that address a server directly, as at `NAME.localhost`. Their bodies
+    /// are not read, so the model is unknown, and one reserved model blocks the whole server.
     ///
     /// # Errors
     ///
@@ -75,7 +78,8 @@ impl Gateway {
             return Ok(instances);
         }
 
-        // Clients share these connections, so the job behind a request is unknown.
+        // Connections are pooled, so it is unknown which local client will use this one. If a
+        // holder has a job on this computer, assume that the request comes from that job.
         let account = match holder_among(&self.job_users(&active), &active) {
             Some(holder) => Account::Owner(holder),
             None => self.own_account(),
@@ -85,7 +89,7 @@ impl Gateway {
         let mut obstacles = Vec::new();
         let mut unreserved = Vec::new();
         for instance in instances {
-            // A server stays closed until the last reservation of its models ends.
+            // A server stays blocked until the last reservation of its models ends.
             let last_obstacle = models
                 .iter()
                 .filter(|model| model.agent == instance.name)
@@ -107,7 +111,7 @@ impl Gateway {
         Ok(unreserved)
     }
 
-    /// Returns `true` if a running server has a reserved model, and admits `holder` to that model.
+    /// Returns `true` if `holder` can currently use the model in `target` on some running server.
     pub(crate) fn serves_holder(&self, target: &ReservationTarget, holder: &Account) -> bool {
         let active = active_reservations(&self.consensus);
         self.models.own_models().iter().any(|model| {
@@ -117,7 +121,7 @@ impl Gateway {
         })
     }
 
-    /// Returns the reservation that keeps `account` from a model of a server.
+    /// Returns the reservation that prevents `account` from using `model` on its server, if any.
     fn obstacle<'a>(
         &self,
         active: &'a [ActiveReservation],
@@ -128,10 +132,11 @@ impl Gateway {
         blocking(active, account, node, &model.id)
     }
 
-    /// Returns the account of the submitter if a client is a job, and a reservation is in force.
+    /// Returns the submitter's account if `client` is a job, so that the job can use its
+    /// submitter's reservations. Returns `None` while no reservation is in force.
     ///
-    /// Only Linux tells the process behind a connection. Elsewhere, all clients count for a holder
-    /// while a job of that holder runs on this computer.
+    /// Only Linux reveals the process behind a connection. On other systems, every client is
+    /// treated as a holder's job while such a job runs on this computer.
     pub(super) async fn account_of_job(&self, client: &Downstream) -> Option<Account> {
         let active = active_reservations(&self.consensus);
         if active.is_empty() {
@@ -152,13 +157,15 @@ impl Gateway {
                 let job_id: u64 = variable.parse().ok()?;
                 users.get(&job_id).copied()
             }
+            // The client is not a job.
             Ok(None) => None,
+            // The process cannot be identified.
             Err(_) => holder_among(&users, &active),
         };
         user.map(Account::Owner)
     }
 
-    /// Returns the jobs on this computer, each with the node for whose user it works.
+    /// Maps the id of each job on this computer to its user. Users are identified by their nodes.
     fn job_users(&self, active: &[ActiveReservation]) -> BTreeMap<u64, NodeId> {
         let Some(group) = self.consensus.group() else { return BTreeMap::new() };
         group.read_tasks(|state| state.tasks().job_users(self.net.node(), active))

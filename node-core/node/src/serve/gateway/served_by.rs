@@ -22,7 +22,7 @@ pub(crate) struct ServedBy {
 }
 
 impl Gateway {
-    /// Names the server and its computer in the head of a response.
+    /// Adds the `covey-computer` and `covey-server` headers and the `ServedBy` extension.
     pub(super) fn name_server(&self, head: &mut Parts, instance: &Instance) {
         let node = instance.route.node;
         let computer = self.models.computer_name(node).unwrap_or_else(|| node.short());

@@ -17,7 +17,8 @@ use crate::rpc::Routes;
 /// compared with the time that a spare needs to start.
 const DETOUR_CHECK_INTERVAL: Duration = Duration::from_millis(25);
 
-/// Waits until `node` is overdue, while `service` can be reached on another member.
+/// Waits until a detour is both needed and possible: `node` is overdue, and `service` can be
+/// reached on another member.
 pub(super) async fn wait_for_detour(routes: &Routes, service: &Name, node: NodeId) {
     while let Some(pause) = pause_before_detour(routes, service, node) {
         sleep(pause).await;

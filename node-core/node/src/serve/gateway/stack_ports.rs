@@ -12,7 +12,7 @@ use tokio::sync::watch;
 use super::{Gateway, PortClients};
 use crate::base::Base;
 
-/// Ports that the containers of this computer need; `None` until the engine has been asked.
+/// Ports that this computer's containers need; `None` until Docker or Podman has been asked.
 pub(super) type ContainerPorts = watch::Sender<Option<BTreeSet<u16>>>;
 
 /// Waits until the cluster has a stack, and then keeps the gateway's `container_ports` up to date.
@@ -56,8 +56,8 @@ impl Gateway {
     }
 }
 
-/// Whether `spec` is a stack with a binding of the port `number` that would collide with the
-/// listener for `clients`.
+/// Whether `spec` is a stack that publishes the port `number` in such a way that a local container
+/// doing the same would collide with the listener for `clients`.
 fn may_collide(spec: &AgentSpec, clients: PortClients, number: u16) -> bool {
     let is_for_containers = matches!(clients, PortClients::Containers);
 

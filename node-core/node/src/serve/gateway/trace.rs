@@ -26,7 +26,8 @@ pub(super) struct RequestSpan {
 
 impl Gateway {
     /// Continues the trace of a request, or begins a trace, and passes the context on to the
-    /// service. The context of a trace that is not recorded passes unchanged.
+    /// service. Returns `None` if the trace is not recorded; a valid `traceparent` from the client
+    /// then reaches the service unchanged.
     pub(super) fn begin_span(&self, request: &mut Request) -> Option<RequestSpan> {
         let headers = request.headers_mut();
         let traceparent = headers.get(TRACEPARENT).and_then(|value| value.to_str().ok());

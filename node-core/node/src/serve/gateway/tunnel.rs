@@ -161,7 +161,8 @@ async fn connect_local(
     // Without `TCP_NODELAY`, small messages wait for an acknowledgement.
     stream.set_nodelay(true).map_err(|_| TunnelAnswer::NotHere)?;
 
-    // Every connection to a model server passes the filter (G5).
+    // Every connection to a model server goes through the filter, so that no client can manage the
+    // server, for example delete a model.
     if protocol == PortProtocol::Openai {
         return Ok(filtered(stream, tasks));
     }
@@ -173,9 +174,9 @@ async fn connect_local(
 
 /// Connects to a port of this node, at 127.0.0.1 or else at `::1`.
 ///
-/// A program that has newly started gets all waiting requests at once. Linux drops the connections
-/// that exceed the listen backlog, and retransmits only after a second. Short attempts succeed
-/// sooner.
+/// A program that has just started gets all waiting requests at once. Linux drops the connections
+/// that exceed its listen backlog, and TCP retries only after a second. Many attempts with a short
+/// timeout get through sooner than one long attempt.
 async fn connect(number: u16) -> Option<TcpStream> {
     let addresses: [SocketAddr; 2] =
         [(Ipv4Addr::LOCALHOST, number).into(), (Ipv6Addr::LOCALHOST, number).into()];

@@ -14,7 +14,7 @@ use ts_rs::TS;
 
 use crate::serve::client_keys::{ClientKey, KeyFile, KeyFileError, KeyScope};
 
-/// Rights of a paired device. The role of its computer limits them further.
+/// Rights of a paired device. It never gets more rights than the computer that it is paired with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum DeviceRole {
@@ -91,7 +91,8 @@ impl Devices {
     pub(crate) fn finish_pairing(&self, code: &str) -> Result<Option<String>, KeyFileError> {
         let digest = blake3::hash(code.as_bytes());
 
-        // The lock is held to the end, so that a revocation finds either the code or the key.
+        // Hold the lock until the key is stored. Otherwise a concurrent `revoke` could remove the
+        // code, find no key yet, and leave the device paired.
         let mut pairings = self.pairings.lock();
         let now = Instant::now();
         let found =

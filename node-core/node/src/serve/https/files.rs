@@ -53,7 +53,7 @@ impl TlsFiles {
         self.write(name.file_name(), key).await
     }
 
-    /// Deletes the keys of authorities, except the files whose names begin with `kept_prefix`.
+    /// Deletes the authority keys whose file names do not begin with `kept_prefix`; all for `None`.
     pub(super) async fn delete_keys(&self, kept_prefix: Option<String>) -> io::Result<()> {
         let folder = Arc::clone(&self.folder);
         spawn_blocking(move || delete_key_files(&folder, kept_prefix.as_deref())).await?

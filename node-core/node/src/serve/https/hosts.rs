@@ -2,7 +2,8 @@
 //!
 //! A member's certificate names its own panel, such as `covey-0123456789abcdef.local`, and the
 //! agents that are open to the local network. The names of panels are reserved, so that no member
-//! can obtain a certificate for another member's panel by giving its name to an agent (T3).
+//! can obtain a certificate for another member's panel by giving its name to an agent (invariant T3
+//! in `https`).
 
 use std::collections::BTreeSet;
 
@@ -19,14 +20,14 @@ use covey_types::{
 pub(super) const PRIVATE_DOMAINS: [&str; 3] = ["local", "home.arpa", "internal"];
 /// Start of the first label of a panel's name.
 const PANEL_PREFIX: &str = "covey-";
-/// Bytes of the node id in the name of a panel. With fewer, a member could search for a key that
-/// gives it the name of a different member.
+/// Number of bytes of the node id in a panel's name. With fewer, an attacker could generate node
+/// keys until one has the same panel name as another member.
 const PANEL_ID_LEN: usize = 8;
 /// Maximum number of names of agents in a certificate. At 253 bytes each, the certificate stays
 /// below the 64 KiB that clients accept.
 const MAX_AGENT_HOSTS: usize = 200;
 
-/// Returns the first label of the names of a member's panel.
+/// Returns the first DNS label of a member's panel, such as `covey-0123456789abcdef`.
 pub(super) fn panel_label(node: NodeId) -> String {
     let id_start = node.0.get(..PANEL_ID_LEN).unwrap_or_default();
     format!("{PANEL_PREFIX}{}", hex(id_start))
@@ -95,8 +96,8 @@ pub(super) fn hosts_of(node: &Node, member: NodeId, domains: &[String]) -> BTree
     select(member, served_hosts, domains)
 }
 
-/// Returns the names of the panel of `member`, and those of `agent_hosts` that an authority for
-/// `domains` may sign. A single name beyond its constraints would void the whole certificate.
+/// Returns the names for `member`'s certificate: its panel's names, plus the `agent_hosts` that an
+/// authority for `domains` may sign. One name outside `domains` would void the whole certificate.
 fn select(member: NodeId, agent_hosts: BTreeSet<String>, domains: &[String]) -> BTreeSet<String> {
     let label = panel_label(member);
     let panel_hosts = PRIVATE_DOMAINS.map(|domain| format!("{label}.{domain}"));

@@ -89,7 +89,8 @@ impl CertificateIssuer {
         let (me, cluster) = self.requests.read(|node| (node.id(), node.cluster())).await.ok()?;
         let key = self.files.read_key(KeyName { cluster, authority }).await?;
 
-        // The admin is recorded as a holder before the key leaves this node (T1).
+        // Record the admin as a holder first, so that the cluster knows every node that may have
+        // the key (invariant T1 in `https`).
         let command = Command::AddTlsKeyHolder { authority, node: admin };
         self.requests.command(me, command).await.ok()?;
 

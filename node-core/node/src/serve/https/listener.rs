@@ -1,4 +1,5 @@
-//! Port for HTTPS: open while the cluster has a certificate and this computer is at home.
+//! The HTTPS port, which is open while the cluster has a certificate and this computer is in one of
+//! its home (trusted) networks.
 //!
 //! This module opens the port, announces the name of the panel by mDNS, and picks the certificate
 //! for each handshake. The gateway then serves the connections.
@@ -28,12 +29,12 @@ use crate::{
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Guard that withdraws the panel when it is dropped. This matters at shutdown, because the routes
-/// of the panel keep the node running.
+/// Guard that stops serving the panel when it is dropped. This matters at shutdown, because the
+/// panel's routes keep the node running for as long as they exist.
 #[derive(Debug)]
 pub(crate) struct PanelOffer(watch::Sender<Option<Router>>);
 
-/// Chooses the certificate by the name that a client states (RFC 6066, section 3).
+/// Chooses the certificate by the host name in the client's handshake (SNI; RFC 6066, section 3).
 #[derive(Debug)]
 struct CertificateChoice(watch::Receiver<Certificates>);
 
@@ -51,6 +52,7 @@ pub(super) async fn run(base: Base, https: Https, gateway: Gateway) {
 
         if !is_at_home || !is_set_up {
             server = None;
+            // The port is not wanted now, so an earlier failure to open it is no longer a problem.
             *https.port_fault.lock() = None;
         } else if server.is_none() {
             let https = https.clone();
@@ -117,8 +119,8 @@ fn server_config(https: &Https) -> Result<ServerConfig, rustls::Error> {
         .with_no_client_auth()
         .with_cert_resolver(Arc::new(CertificateChoice(https.certificates.subscribe())));
 
-    // A connection from the LAN carries one request at a time, so a browser is faster with its six
-    // connections of HTTP/1.1. Clients of gRPC offer HTTP/2 alone.
+    // Prefer HTTP/1.1. A LAN connection is limited to one request at a time, so a browser is faster
+    // with six HTTP/1.1 connections than with one of HTTP/2. gRPC clients offer only HTTP/2.
     config.alpn_protocols = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
     Ok(config)
 }
@@ -130,7 +132,8 @@ impl Https {
         PanelOffer(self.panel.clone())
     }
 
-    /// Returns a future that completes when the panel is no longer offered, or has no authority.
+    /// Returns a future that completes when the panel is no longer offered, or when the cluster has
+    /// no certificate authority.
     pub(crate) fn panel_withdrawn(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut panel = self.panel.subscribe();
         let mut certificates = self.certificates.subscribe();
@@ -175,8 +178,8 @@ impl ResolvesServerCert for CertificateChoice {
         let state = self.0.borrow();
         let chosen = hello.server_name().and_then(|host| state.for_host(host, clock::wall()));
 
-        // Given a certificate for other names, a browser explains the fault. Without any
-        // certificate it cannot.
+        // If no certificate matches, present the issued one anyway. The browser can then explain
+        // that the name is wrong, instead of reporting only a failed handshake.
         let certificate = chosen.or(state.issued.as_ref())?;
         Some(Arc::clone(&certificate.key))
     }

@@ -26,7 +26,7 @@ use tokio::{
 use super::{McpEntry, McpError, McpList, McpServers, malformed_response};
 use crate::{base::Base, serve::gateway::Gateway};
 
-/// Minimum interval between two searches for servers: names of agents change in bursts.
+/// Minimum interval between two searches for servers, because agents start and stop in bursts.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval at which lists are polled, because not every server sends notifications. Also the
 /// timeout of a poll, so that an unanswered request does not keep the lists stale forever.

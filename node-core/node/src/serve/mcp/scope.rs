@@ -22,17 +22,18 @@ pub struct McpScope {
     pub all_servers: bool,
     /// Tools of Covey itself.
     pub covey: McpAccess,
-    /// `true` to list only two tools, which search for and call the tools of the scope.
+    /// `true` to offer just two tools instead of the whole list: one searches the permitted tools,
+    /// and the other calls them.
     pub search: bool,
     /// Advisers that the assistant may ask.
     pub ask: Vec<McpAdviser>,
 }
 
-/// Party that an assistant asks by a tool of Covey.
+/// Someone whom an assistant can ask for advice, through a tool that Covey provides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum McpAdviser {
-    /// Operators and admins, by a question to people.
+    /// Operators and admins, who get a question to answer.
     Person,
     /// Models of the cluster, without hosted APIs.
     Models,
@@ -131,7 +132,8 @@ impl McpScope {
         self.grants.iter().any(|grant| grant.agent == *agent && grant.tool.as_deref() == Some(tool))
     }
 
-    /// Returns the agent if all tools of the scope are its tools; their names then need no prefix.
+    /// Returns the agent if every tool in the scope comes from that one agent. Tool names cannot
+    /// collide in that case, so they need no prefix.
     pub(crate) fn only_agent(&self) -> Option<&Name> {
         let agent = &self.grants.first()?.agent;
         let is_only = self.grants.iter().all(|grant| grant.agent == *agent);

@@ -25,13 +25,14 @@ pub(crate) struct McpTool {
 /// Maximum length of a tool's name. The APIs of models accept 64 characters, and Claude Code puts
 /// `mcp__covey__` in front.
 const MAX_NAME_LEN: usize = 52;
-/// Characters of the agent's name that a shortened name keeps at least.
+/// Minimum number of characters reserved for the agent in a shortened name.
 const MIN_AGENT_LEN: usize = 8;
 
 /// Returns the cluster-wide name of a tool.
 ///
-/// A name that is too long for models becomes `AGENTXHASH__TOOL`, with the beginnings of both
-/// names. No [`prefix`] has a capital `X`.
+/// This is normally `AGENT__TOOL`. If that is too long for models, both names are truncated and a
+/// hash is inserted: `{agent}X{hash}__{tool}`. A shortened name cannot be mistaken for a normal
+/// one, because no [`prefix`] contains a capital `X`.
 pub(crate) fn prefixed_name(agent: &Name, tool: &str) -> String {
     let prefix = prefix(agent);
     let whole = format!("{prefix}{tool}");

@@ -48,7 +48,8 @@ fn unknown_format() -> CopyError {
     CopyError::refused("the model has a format that Covey does not know")
 }
 
-/// Returns the folder of the store, from the path of the weights in a Modelfile that Ollama wrote.
+/// Finds the folder in which Ollama stores its models. `modelfile` is Ollama's description of any
+/// one model, which contains the path of its weights.
 pub(super) fn store_of(modelfile: &str) -> Option<PathBuf> {
     // The line has the form `FROM /path/to/store/blobs/sha256-…`.
     let weights = modelfile.lines().find_map(|line| line.strip_prefix("FROM "))?;

@@ -50,7 +50,7 @@ pub enum ModelCopyState {
 /// Reason why a copy does not continue, as a fragment of a sentence. The bytes so far are kept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub(crate) enum CopyError {
-    /// A computer or a server is absent; a later attempt may succeed.
+    /// A computer or a server is unreachable; a later attempt may succeed.
     #[error("{0}")]
     Interrupted(String),
     /// A person has to remove the cause.
@@ -68,14 +68,14 @@ impl CopyError {
     }
 }
 
-/// Model on a member.
+/// Origin of a copy: the member to read from, and the model to ask it for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CopySource {
     pub(crate) node: NodeId,
     pub(crate) item: SourceItem,
 }
 
-/// Model, as its source finds it.
+/// Tells the source which of its models to send.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum SourceItem {
     /// Model of a shared server, under the name that the server lists.
@@ -85,7 +85,7 @@ pub(crate) enum SourceItem {
 }
 
 impl SourceItem {
-    /// Returns the name of the copy.
+    /// Returns the name of the model or file, which identifies the copy in the receiver's queue.
     pub(super) fn name(&self) -> &str {
         match self {
             Self::Served { model, .. } => model,
@@ -180,7 +180,7 @@ pub(crate) struct CopiesQuery;
 impl PeerQuery for CopiesQuery {
     const NAME: &'static str = "model_copies";
     const ROLE: Role = Role::Observer;
-    /// Covers a round trip on a link that a copy fills.
+    /// Allows for a round trip while a copy saturates the link.
     const TIMEOUT: Duration = Duration::from_secs(2);
     type Response = Vec<ModelCopyView>;
 }

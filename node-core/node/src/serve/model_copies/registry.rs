@@ -1,7 +1,9 @@
 //! Registry on loopback, from which the local Ollama pulls one model.
 //!
-//! The registry serves the two paths of a pull in the OCI Distribution Specification, below a
-//! random name. The bytes of a layer come from the source as Ollama reads them.
+//! Ollama can resume a download only when it pulls from a registry, so `pull` runs this one for the
+//! duration of a copy. It implements the two endpoints of the OCI Distribution Specification that a
+//! pull needs, manifests and blobs, under a random repository name. Nothing is stored here: the
+//! layer is streamed from the source (the member that has the model) as Ollama reads it.
 
 use std::{io, net::Ipv4Addr, sync::Arc};
 
@@ -40,11 +42,11 @@ pub(super) struct RegistryModel {
     pub(super) net: Net,
     pub(super) source: CopySource,
     pub(super) manifest: String,
-    /// Only layer that Ollama lacks.
+    /// The model's largest layer. Ollama has all the others already.
     pub(super) layer: ModelLayer,
 }
 
-/// Open port of a registry.
+/// Registry that has bound its port, and is ready to serve.
 #[derive(Debug)]
 pub(super) struct LoopbackRegistry {
     listener: TcpListener,

@@ -20,11 +20,11 @@ use tokio::{net::TcpStream, time::timeout};
 
 use super::message::CopyError;
 
-/// Timeout for a request that moves no model. The slowest reads the metadata of a model from disk.
+/// Timeout for requests other than transfers. The slowest one reads a model's metadata from disk.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Maximum length of a response in bytes. The description of a model lists thousands of tensors.
 const MAX_RESPONSE_LEN: usize = 8 << 20;
-/// Maximum number of characters of a server's error that a copy keeps as its reason.
+/// Number of characters after which a server's error message is cut off.
 const MAX_ERROR_CHARS: usize = 300;
 
 /// Model server at a port on loopback.
@@ -139,7 +139,7 @@ pub(super) fn refusal(status: StatusCode, body: &Value) -> CopyError {
     CopyError::Refused(format!("Ollama reports an error: {text}"))
 }
 
-/// Returns the error for a server that is absent or silent.
+/// Returns the error for a server that cannot be reached or has stopped responding.
 pub(super) fn silent_server() -> CopyError {
     CopyError::interrupted("a model server does not answer")
 }

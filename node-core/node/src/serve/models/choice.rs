@@ -1,7 +1,9 @@
 //! Choice of a server for a request.
 //!
 //! Servers are ranked by the expected wait for an answer. A server's speed shows only in its
-//! answers, so servers without a current measurement get a trial now and then.
+//! answers, so a server without a recent measurement now and then gets a *trial*: a real request
+//! that is sent there in order to measure it. A conversation is *sticky*: it prefers the server
+//! that answered its previous message.
 
 use std::time::Duration;
 
@@ -9,8 +11,8 @@ use covey_types::{Name, NodeId};
 
 use super::{ServerPriority, Spread, speed::Trial};
 
-/// Maximum number of requests in flight by which a preferred server, or the server of a
-/// conversation, may exceed the least busy server.
+/// A preferred or sticky server keeps its advantage until it has more than this many requests in
+/// flight beyond those of the least busy server.
 ///
 /// Staying on a server reuses its cache of the earlier messages, but a longer queue would cost more
 /// than the cache saves.
@@ -98,7 +100,8 @@ impl Baseline {
             min_in_flight: rivals.iter().map(|host| host.in_flight).min().unwrap_or_default(),
             fastest,
             slowest: rivals.iter().filter_map(|host| host.token_time).max(),
-            // Embeddings have no speed, so a second copy of their model would gain nothing.
+            // Embedding models produce no output tokens, so their speed is never measured. Loading
+            // one on a second server to compare speeds would gain nothing.
             is_in_demand: fastest.is_some() && demand >= MIN_DEMAND,
         }
     }
@@ -129,6 +132,8 @@ pub(super) fn sort(
             fastest.is_none_or(|fastest| token_time <= fastest.saturating_mul(MAX_SLOWDOWN));
         let is_sticky = previous_server == Some(&host.agent) && has_capacity && is_fast_enough;
 
+        // A trial needs another speed to compare with, and must not make the request wait for
+        // other answers or for a costly load.
         let can_be_tried = fastest.is_some() && host.in_flight == 0 && load_time.is_zero();
         let trial = if can_be_tried { host.trial } else { None };
 

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 /// Tokens that all members used today, by server and writer.
 ///
-/// A grow-only counter. Each start of a node writes separate entries, and members exchange all
-/// entries. The tokens of a node therefore still count after its loss.
+/// This is a grow-only counter (a CRDT). A *writer* is one run of one node, and increases only its
+/// own entries. Members pass on the entries of all writers, so the tokens that a node has used
+/// still count after that node fails or restarts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DailyTokens {
     /// Days since 1970, in UTC.

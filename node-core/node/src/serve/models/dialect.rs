@@ -76,12 +76,14 @@ impl ApiDialect {
         }
     }
 
-    /// Returns `true` if a stream that ends with `tail` lacks the last event of its API.
+    /// Whether a stream broke off early, judged by its last bytes: `tail` lacks the final event
+    /// that the API prescribes.
     ///
-    /// HTTP does not reveal this: a body of HTTP/1.0 simply ends with its connection, and Ollama
-    /// ends its response in good order when only its runner dies.
+    /// HTTP does not reveal this. An HTTP/1.0 body simply ends with its connection, and Ollama ends
+    /// its response cleanly even when the subprocess that runs the model has crashed.
     pub(super) fn is_cut_off(self, tail: &str) -> bool {
-        // Servers send comments while they read the prompt, so such a stream has no answer yet.
+        // Servers send comment lines (`: …`) while they read the prompt. If there is nothing else,
+        // the stream ended before the answer began.
         if tail.lines().all(|line| line.is_empty() || line.starts_with(':')) {
             return true;
         }
@@ -96,7 +98,8 @@ impl ApiDialect {
                 tail.contains(r#""choices":"#) && !has_any(&ends)
             }
             Self::Responses => {
-                // The last event repeats the answer, so it may begin before the tail.
+                // The final event repeats the whole answer, so its type may lie before the tail. A
+                // tail that shows no event type at all is therefore not counted as cut off.
                 let ends = [
                     r#""response.completed""#,
                     r#""response.incomplete""#,

@@ -1,7 +1,9 @@
 //! API keys for models: their secrets, and the count of their tokens.
 //!
-//! The keys themselves are shared values, which every request reads from the node. A revocation
-//! therefore counts as soon as gossip has brought it here.
+//! The keys are replicated by gossip, and looked up anew for every request, so a revocation takes
+//! effect as soon as it reaches this node. Usage is first collected in memory by `KeyMeter`, and
+//! `follow_keys` writes it to the replicated counters in batches. A *device* is a client on the
+//! local network that does not run Covey, and therefore needs a key.
 
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
@@ -30,10 +32,10 @@ use crate::base::{Base, requests::AskError, ticks::Ticks};
 const SECRET_PREFIX: &str = "sk-covey-";
 /// Shortest time between two writes of the usage, each of which reaches the disks of all members.
 const WRITE_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval at which the node checks whether keys exist. The first key opens its port for devices,
-/// and revoking the last key closes the port.
+/// Interval at which the node checks whether any key exists. The port for devices is opened when
+/// the first key is created, and closed when the last key is revoked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);
-/// Bytes of a request that count as one token if its server reports no usage, as in English text.
+/// Typical bytes per token in English text. Used for an estimate if a server reports no usage.
 const BYTES_PER_TOKEN: usize = 4;
 /// Maximum of that estimate. Longer requests consist of images or sound, which take few tokens.
 const MAX_ESTIMATED_TOKENS: usize = 32_768;
@@ -48,7 +50,7 @@ pub(crate) struct KeyMeter {
     serves_devices: watch::Sender<bool>,
 }
 
-/// Request whose tokens count for a key.
+/// Handle that charges the tokens of one request to an API key.
 #[derive(Clone, Debug)]
 pub(crate) struct KeyCharge {
     meter: KeyMeter,
@@ -90,7 +92,7 @@ impl KeyCharge {
     }
 }
 
-/// Writes the usage, and follows the existence of keys, until the node stops.
+/// Writes the collected usage and keeps `serves_devices` up to date, until the node stops.
 pub(super) async fn follow_keys(base: Base, meter: KeyMeter) {
     let mut ticks = Ticks::new(CHECK_INTERVAL, &base.inputs);
     loop {
@@ -162,7 +164,7 @@ pub(crate) fn presented_secret(headers: &HeaderMap) -> Option<&str> {
     None
 }
 
-/// Returns the present day in UTC.
+/// Returns the current day in UTC.
 pub(crate) fn today() -> UsageDate {
     date_of(clock::wall())
 }

@@ -1,7 +1,8 @@
 //! Names of the models that the cluster's own servers had when they last ran.
 //!
-//! A hosted API may have a model of the same name. The names are stored in a file, so that no
-//! prompt leaves the cluster while such a server is off, even after a restart of this node.
+//! Suppose that a computer in the cluster and a hosted API both offer `llama3`. If we forgot the
+//! local model while its computer is off, private prompts would go to the hosted API instead. We
+//! therefore remember the names of local models, in a file so that they survive a restart.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,7 +22,7 @@ use super::{ModelTable, Models, candidates::is_same_model};
 pub(super) struct LocalNames(BTreeMap<Name, Vec<String>>);
 
 impl LocalNames {
-    /// Reads the file. Without a readable file, the names come from the servers and the members.
+    /// Reads the file. If that fails, we start empty and learn the names again from the servers.
     pub(super) fn read(path: &Path) -> Self {
         match fs::read(path).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)) {
             Ok(names) => names,
@@ -85,10 +86,10 @@ impl Models {
 }
 
 impl ModelTable {
-    /// Returns the stored names that a hosted API on this node has too.
+    /// Returns the names of local models that a hosted API shared by this node offers too.
     ///
-    /// These names travel in the report that announces the API, so that even a member that has
-    /// never seen the cluster's own server keeps its prompts away from the API.
+    /// They are sent in the same report that announces the API. A member that has never seen the
+    /// local server thus learns at once not to send prompts for these models to the API.
     pub(super) fn contested_names(&self) -> BTreeSet<String> {
         self.local
             .values()

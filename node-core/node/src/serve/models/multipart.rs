@@ -1,4 +1,4 @@
-//! Model of a request that uploads a file, as `multipart/form-data` (RFC 7578).
+//! Finds the model's name in a file upload, which is sent as `multipart/form-data` (RFC 7578).
 //!
 //! The gateway needs only the field `model`, to choose a server and to replace an alias. The form
 //! is therefore searched in place rather than decoded.

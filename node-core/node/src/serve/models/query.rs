@@ -81,8 +81,8 @@ impl ModelQuery {
 
 /// Hashes the messages up to the user's first one; `None` if there is no message of the user.
 fn read_conversation(model: &str, messages: &RawValue) -> Option<Conversation> {
-    // The array is read piece by piece, because a list of all elements can take eight times as much
-    // memory as the body.
+    // The array is parsed one element at a time. Collecting it into a `Vec` could take eight times
+    // as much memory as the body, if the elements are tiny.
     let mut rest = messages.get().strip_prefix('[')?;
     let mut hasher = DefaultHasher::new();
     hasher.write(model.as_bytes());

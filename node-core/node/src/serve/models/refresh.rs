@@ -103,7 +103,8 @@ async fn follow(base: Base, models: Models, rpc: NodeRpc, settings: NodeSettings
     }
 }
 
-/// Returns all agents of the cluster that serve models, with their budgets in tokens per day.
+/// Returns all agents of the cluster that serve models, each with its budget in tokens per day, or
+/// `None` if it has no limit.
 fn budgets_of_servers(node: &Node) -> BTreeMap<Name, Option<u64>> {
     let mut budgets = BTreeMap::new();
     for spec in node.specs() {

@@ -11,8 +11,8 @@ use ts_rs::TS;
 
 use super::{DailyTokens, ModelFacts};
 
-/// Models of a node's shared servers, and the requests that programs on the node sent to all
-/// servers.
+/// A node's report to the other members: the models that its servers offer, and the requests that
+/// its programs have sent to servers anywhere in the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelReport {
     pub servers: Vec<ModelServer>,

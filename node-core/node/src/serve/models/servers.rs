@@ -1,8 +1,8 @@
 //! Probes of the model servers on this machine.
 //!
-//! A probe asks a port on loopback for `/v1/models`. Local servers belong to agents, and `refresh`
-//! probes them regularly. Foreign servers, such as an Ollama that a person has installed, are
-//! probed so that the person can be offered to share them with the cluster.
+//! A probe asks a port on loopback for `/v1/models`. *Local* servers belong to agents, and
+//! `refresh` probes them regularly. *Foreign* servers run outside Covey, such as an Ollama that the
+//! user has installed. They are probed so that Covey can suggest sharing them with the cluster.
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
@@ -127,8 +127,8 @@ impl LocalServers {
     fn last_response(&self, port: u16) -> Option<PortResponse> {
         let last = self.0.get(&port)?;
 
-        // A server that is starting may respond with anything, so it is probed again after
-        // `REFRESH_INTERVAL`, unlike a foreign program.
+        // `probe_port` never asks again once a program has answered without a list of models. But
+        // an agent's server may only have been starting, so such a response expires here.
         if last.models.is_none() && last.received_at.elapsed() >= REFRESH_INTERVAL {
             return None;
         }
@@ -203,15 +203,15 @@ async fn demands_key(port: u16) -> bool {
     matches!(timeout(PROBE_TIMEOUT, request).await, Ok(Ok((StatusCode::UNAUTHORIZED, _))))
 }
 
-/// Returns `true` for the list of llama.cpp or vLLM, which run their models themselves. Any other
-/// program on loopback may be a proxy for a hosted API.
+/// Whether a list of models comes from llama.cpp or vLLM, which run their models themselves. Any
+/// other program on loopback may be a proxy for a hosted API.
 fn is_list_of_engine(list: &[u8]) -> bool {
     let list: Value = serde_json::from_slice(list).unwrap_or_default();
     matches!(list.pointer("/data/0/owned_by").and_then(Value::as_str), Some("llamacpp" | "vllm"))
 }
 
-/// Returns the ports where model servers usually listen, with their programs, except those that
-/// lead to one of the cluster's `agents`. A probe would count as a visitor of that agent.
+/// Returns the ports where model servers usually listen, each with the name of the usual program.
+/// Ports that lead to one of `agents` are left out, because a probe would count as traffic to it.
 pub(super) fn common_ports(host: &Host, agents: &[AgentView]) -> Vec<(&'static str, u16)> {
     let mut taken: Vec<u16> = ports_of_agents(host).into_keys().collect();
     for port in agents.iter().flat_map(|agent| &agent.ports) {
@@ -225,7 +225,8 @@ pub(super) fn common_ports(host: &Host, agents: &[AgentView]) -> Vec<(&'static s
     COMMON_PORTS.into_iter().filter(|(_, port)| !taken.contains(port)).collect()
 }
 
-/// Returns the ports of the agents on this node, with the agent if it serves models there.
+/// Returns all ports that agents on this node use. A port maps to its agent's name if it serves
+/// models, and to `None` otherwise.
 fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
     let mut ports = BTreeMap::new();
     for AgentIdentity { name, epoch, .. } in host.active_agents() {
@@ -238,8 +239,8 @@ fn ports_of_agents(host: &Host) -> BTreeMap<u16, Option<Name>> {
     ports
 }
 
-/// Returns the servers of the agents on this node that stand for an API at a URL. The host fetches
-/// their lists of models.
+/// Returns the agents on this node that forward to an API at a URL. They need no probe, because
+/// `Host` already fetches their lists of models.
 fn url_servers(host: &Host) -> Vec<ModelServer> {
     let mut servers = Vec::new();
     for AgentIdentity { name, epoch, .. } in host.active_agents() {
@@ -275,10 +276,12 @@ async fn probe_port(port: u16, last: Option<PortResponse>) -> Option<PortRespons
     let request = http_client::get(&url, HeaderMap::new(), MAX_LIST_LEN);
     let mut models = match timeout(PROBE_TIMEOUT, request).await {
         Ok(Ok((status, body))) if status.is_success() => parse_models(&body),
-        // The server loads a model, or is busy.
+        // After a server error or a timeout, keep the last response: the server may just be busy,
+        // or loading a model.
         Ok(Ok((status, _))) if status.is_server_error() => return last,
         Err(_) => return last,
         Ok(Err(HttpClientError::Connect(_))) => return None,
+        // Something listens here, but it is not a model server.
         Ok(Ok(_) | Err(_)) => None,
     };
 

@@ -56,6 +56,7 @@ impl PairedPanels {
 
         let mut panels = Vec::new();
         for (node, response) in rpc.query_all(&nodes, &PairedRoleQuery).await {
+            // Skip the nodes that did not answer (`None`) or have no paired device (`Some(None)`).
             if let Some(Some(role)) = response {
                 panels.push(PairedPanel { node, role });
             }
@@ -65,7 +66,7 @@ impl PairedPanels {
         Self(panels)
     }
 
-    /// Returns the address of the page Home.
+    /// Returns a link to the panel's Home page, whose route is empty.
     pub(super) fn home_link(&self) -> Option<String> {
         Some(self.0.first()?.link(""))
     }

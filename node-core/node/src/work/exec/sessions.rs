@@ -1,4 +1,4 @@
-//! Half of `exec` that runs on the node of the person.
+//! Half of `exec` that runs on the requesting person's node.
 //!
 //! Clients send input and poll for output in separate requests. Between these requests, a session
 //! keeps the tunnel to the agent's node open, and buffers both directions. A session ends with its
@@ -32,14 +32,14 @@ use crate::base::{
     tunnel::{open, read, write},
 };
 
-/// Maximum number of sessions. Each takes one of the tunnels that the gateway uses too.
+/// Maximum number of sessions. Each needs a tunnel, and must leave enough tunnels for the gateway.
 const MAX_SESSIONS: usize = 64;
-/// Longest wait of a request, which is below the timeout of 15 s that clients have for commands.
+/// Longest time that a client's request may block. Clients give up after 15 s.
 const MAX_WAIT: Duration = Duration::from_secs(10);
 /// Time without a request after which a client counts as gone. Browsers may suspend the timers of a
 /// hidden page for a minute.
 const IDLE_TIMEOUT: Duration = Duration::from_mins(2);
-/// Time without a message after which the node of the agent counts as lost.
+/// Time without a message after which the agent's node counts as lost.
 const SILENCE_TIMEOUT: Duration = CHECK_INTERVAL.saturating_mul(12);
 /// Reason for the end of a session whose tunnel has closed.
 const TUNNEL_CLOSED: &str =
@@ -63,7 +63,8 @@ struct ClientSession {
     output: tokio::sync::Mutex<mpsc::Receiver<ExecOutput>>,
     /// Notified at each request, which restarts the idle timeout.
     activity: Arc<Notify>,
-    /// Task that owns the tunnel. Aborting it closes the tunnel, which ends the command (X2).
+    /// Task that owns the tunnel. Aborting it closes the tunnel, and the agent's node then ends the
+    /// command, so no command outlives its session.
     relay: Task,
 }
 
@@ -96,7 +97,8 @@ impl ExecSessions {
             return Err(format!("this computer has {MAX_SESSIONS} open commands already"));
         }
 
-        // The id is secret, because several people may use the panel of one node.
+        // The id is unguessable. Several people may use one node's panel, and must not be able to
+        // reach each other's sessions.
         let id = hex(&entropy::bytes::<16>().map_err(|error| error.to_string())?);
 
         let handshake = timeout(MAX_WAIT, self.connect(node, ExecRequest { agent, command })).await;
@@ -129,8 +131,8 @@ impl ExecSessions {
         });
     }
 
-    /// Returns the tunnel to the node of the agent, and the reason if that node refuses the
-    /// command.
+    /// Opens a tunnel to the agent's node. The second value is that node's reason for refusing the
+    /// command, or `None` if the command has started.
     async fn connect(
         &self,
         node: NodeId,
@@ -222,6 +224,7 @@ async fn relay(
             let message = timeout(SILENCE_TIMEOUT, read::<Option<ExecOutput>>(&mut reader)).await;
             let piece = match message {
                 Ok(Ok(Some(piece))) => piece,
+                // A keep-alive.
                 Ok(Ok(None)) => continue,
                 Ok(Err(_)) | Err(_) => ExecOutput::aborted(TUNNEL_CLOSED),
             };

@@ -1,9 +1,10 @@
 //! Input files of the jobs that this node submitted.
 //!
 //! The content store evicts files when it is full. This task protects the inputs until their jobs
-//! or workflows have ended, or their schedules are removed. The open jobs are read from the Raft
-//! group, and from its overlay: the copy of the state in which the survivor of two nodes goes on
-//! working.
+//! or workflows have ended, or their schedules are removed.
+//!
+//! The open jobs are read from the cluster state, and from the *overlay* if there is one. When one
+//! of two nodes is down, the survivor keeps running jobs in this local copy of the state.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -19,7 +20,7 @@ use crate::base::ticks::Ticks;
 /// Interval at which the protected files are compared with the open jobs and schedules. New files
 /// are safe in between, because the store evicts them last.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Owner of the files in the content store.
+/// Name under which this task protects files in the content store.
 const OWNER: &str = "jobs";
 
 /// Keeps the files for the jobs and schedules that this node submits, until the node stops.
@@ -50,7 +51,8 @@ pub(crate) async fn keep_inputs(
         let update = jobs.content().run(move |store| {
             let kept_ids = store.owners()?.remove(OWNER).unwrap_or_default();
 
-            // The inputs of a workflow step may still be on the node that ran the previous step.
+            // Only files that are in our store can be protected. The inputs of a workflow step may
+            // still be on the node that ran the previous step.
             needed_ids.retain(|id| {
                 kept_ids.contains(id) || store.missing(*id).is_ok_and(|missing| missing.is_empty())
             });
@@ -69,13 +71,14 @@ pub(crate) async fn keep_inputs(
     }
 }
 
-/// Fetches the inputs of other members' schedules, which must run while their owners are absent.
-/// Returns the inputs that this node has.
+/// Fetches the input files of other members' schedules, so that these schedules can still run while
+/// their owners are offline. Returns the ids of the inputs that this node now has.
 async fn fetch_peer_inputs(jobs: &Jobs, group: &RaftGroup) -> Vec<ContentId> {
     let membership = jobs.consensus.membership().borrow().clone();
     let Some((_, membership)) = membership else { return Vec::new() };
 
-    // A laptop, which does not vote, keeps these inputs only if it is the partner of the voter.
+    // Only nodes that are eligible to vote keep these copies, which normally excludes laptops. The
+    // exception is a laptop that is the *partner* of the only voter, and covers for its schedules.
     let me = jobs.node();
     let keeps_inputs = membership.partner(me).is_some() || membership.electorate().contains(&me);
     if !keeps_inputs {

@@ -1,4 +1,5 @@
-//! Lease of a scheduled run, which keeps the run from being active on two nodes at once (J4).
+//! Lease of a scheduled run, which keeps the run from being active on two nodes at once (invariant
+//! J4 in `work::jobs`).
 //!
 //! A node renews the lease by having the Raft group confirm that the run is still assigned to it.
 //! The steward, the member that assigns the jobs of a queue, reassigns the run of a lost node only
@@ -11,7 +12,8 @@ use covey_cluster_logic::tasks::Task;
 use covey_os::clock;
 use tokio::time::{Instant, sleep};
 
-/// Interval between two checks; also the delay until a run ends after a long sleep.
+/// Interval at which the lease is checked. If it expires while the computer is suspended, the run
+/// is stopped at most this long after the computer wakes.
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Pause between two renewals: a small part of the lease.
 const RENEW_INTERVAL: Duration = Duration::from_secs(5);
@@ -46,7 +48,7 @@ impl RunLease {
                 Self::acquire(&confirm).await
             };
 
-            // If both are ready, as after a sleep of the computer, the expiry wins.
+            // After a suspend, both branches may be ready at once. The expiry must win then.
             self = tokio::select! {
                 biased;
                 () = self.wait_for_expiry() => return,
@@ -65,8 +67,8 @@ impl RunLease {
         Self { at: Instant::now(), uptime: clock::uptime() }
     }
 
-    /// Returns the age by whichever clock has advanced more, so that a sleep of the computer
-    /// counts.
+    /// Returns the age of the lease. `Instant` may stand still while the computer is suspended, so
+    /// we take whichever clock has advanced more.
     fn age(self) -> Duration {
         self.at.elapsed().max(clock::uptime().saturating_sub(self.uptime))
     }

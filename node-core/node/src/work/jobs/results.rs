@@ -20,8 +20,7 @@ struct ResultFiles {
     nodes: [NodeId; 2],
 }
 
-/// Number of trees in one request to a node. Their ids take 32 KiB, half the maximum size of a
-/// message.
+/// Number of content ids in one request to a node. They take 32 KiB, half the limit of a message.
 const BATCH_SIZE: usize = 1_000;
 /// Number of concurrent requests, so that an unreachable node hardly delays the others.
 const MAX_CONCURRENT_REQUESTS: usize = 16;

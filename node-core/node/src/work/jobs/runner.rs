@@ -27,7 +27,7 @@ use crate::{base::stewardship::Stewardship, work::tasks::propose_results};
 /// Capacity of the channel for the results of jobs, enough for a burst of short jobs.
 const RESULT_CAPACITY: usize = 1_024;
 /// Minimum interval between two proposals of results, so that many short jobs share a log entry.
-/// The node does not idle meanwhile, because the steward assigns enough short jobs for 250 ms.
+/// The delay does not leave the node idle, because it is assigned 250 ms worth of short jobs.
 const REPORT_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Jobs that are assigned to this node.
@@ -36,6 +36,7 @@ pub(crate) struct JobRunner {
     /// Name under which jobs are assigned to this node.
     name: Name,
     execution: JobExecution,
+    /// Reads the cluster state, and wakes the runner when tasks change.
     stewardship: Stewardship,
     jobs: BTreeMap<u64, AssignedJob>,
     /// Attempts in progress. Each yields the id of its job, and its end.
@@ -113,9 +114,10 @@ impl JobRunner {
         }
     }
 
-    /// Starts, ends and reports jobs as the cluster state requires (J1).
+    /// Starts, stops and reports jobs, so that this node runs exactly the jobs assigned to it.
     async fn reconcile(&mut self) {
-        // Without a current cluster state, running jobs continue, and no job begins (J3).
+        // An outdated cluster state may show finished jobs as open. Until it is current, we start
+        // nothing, and let the running jobs continue.
         let Some(assigned) = self.assigned_jobs() else { return };
 
         // Leaving the phase `Running` drops its sender, which stops the job.
@@ -202,12 +204,14 @@ impl JobRunner {
         })
     }
 
-    /// Starts an attempt. An interrupted job is reported as lost instead of being run again (J3).
+    /// Starts an attempt. A job that a restart interrupted may already have had effects, so it is
+    /// reported as lost instead of being run again (invariant J3 in `work::jobs`).
     fn start(&mut self, id: u64, attempt: u32) {
         let Some(group) = self.stewardship.group() else { return };
         let Some(task) = group.read_tasks(|state| state.tasks().get(id).cloned()) else { return };
 
-        // The program of a withheld job must not begin before a majority is back.
+        // A job is withheld while it is unclear whether another node could run it too. It must not
+        // start until a majority is back. Reporting an interrupted job starts nothing, so is safe.
         if group.withholds(id) && !self.interrupted.contains(&id) {
             return;
         }

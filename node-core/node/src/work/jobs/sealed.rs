@@ -1,9 +1,9 @@
 //! Secrets in the standard output of jobs.
 //!
-//! Every member can read the output of a job, so the output must not show a secret. But it may be
-//! a dump or an archive, which `***` would corrupt. The stored output therefore has each secret
-//! encrypted for the submitter: a marker with the number of the job, an [`Envelope`] in base64, and
-//! a null byte.
+//! Every member can read a job's output, so the output must not reveal a secret. Replacing secrets
+//! with `***` is not enough: the output may be a database dump or an archive, which that would
+//! corrupt. Each secret is therefore *sealed*: encrypted so that only the submitter can restore it.
+//! It is stored as a marker with the job's id, an [`Envelope`] in base64, and a null byte.
 
 use std::{io, mem};
 
@@ -14,8 +14,8 @@ use covey_runner::JobIdentity;
 use covey_types::{secret::SecretValue, wire};
 use memchr::{memchr, memmem};
 
-/// Maximum length of an encoded envelope in bytes, well above that of the longest secret. It bounds
-/// the buffer for forged output.
+/// Maximum length of an encoded envelope in bytes, well above any real one. Without the limit, a
+/// program could print a fake marker and make the parser buffer all its remaining output.
 const MAX_SEALED_LEN: usize = 1 << 20;
 
 /// Part of the stored standard output.
@@ -33,8 +33,8 @@ pub(super) struct SegmentParser {
     pending: Vec<u8>,
 }
 
-/// Returns the bytes that precede each sealed secret of `job`. They are also the context of its
-/// envelopes, so that no other job can have them opened.
+/// Returns the bytes that precede each sealed secret of `job`. The encryption is bound to these
+/// bytes too, so an envelope that is copied into another job's output cannot be decrypted there.
 pub(super) fn marker(job: u64) -> Vec<u8> {
     format!("\0covey secret of job {job}:").into_bytes()
 }
@@ -61,7 +61,7 @@ impl SegmentParser {
         Self { marker: marker(job), pending: Vec::new() }
     }
 
-    /// Returns the segments that the next `bytes` complete.
+    /// Feeds the next `bytes` to the parser, and returns the segments that are now complete.
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<OutputSegment> {
         let mut buffer = mem::take(&mut self.pending);
         buffer.extend_from_slice(bytes);
@@ -87,7 +87,7 @@ impl SegmentParser {
                 segments.push(OutputSegment::Secret(envelope));
                 rest = tail;
             } else {
-                // The program itself has written the marker.
+                // No valid envelope follows, so the program itself printed the marker. Pass it on.
                 segments.push(OutputSegment::Plain(self.marker.clone()));
                 rest = body;
             }

@@ -1,7 +1,10 @@
-//! Starts of signed jobs on this node, kept on disk so that no signature is used up twice (J5).
+//! Counts on disk how often each signed job has started on this node.
 //!
-//! The file is a sequence of counts, of which the last one for a job is valid. Appends are not
-//! synced, which would slow down a map with thousands of jobs.
+//! A submitter's signature permits a limited number of starts. The counts keep anyone from running
+//! a job again by replaying its signature, even after a restart (invariant J5 in `work::jobs`).
+//!
+//! The file is a log of fixed-size records, in which a job's last record wins. It is compacted from
+//! time to time. Appends are not synced, because that would slow down batches of thousands of jobs.
 
 use std::{
     fs::{self, OpenOptions},
@@ -15,7 +18,7 @@ use covey_types::{NodeId, Wall};
 use parking_lot::Mutex;
 use tempfile::NamedTempFile;
 
-/// Length of a count in bytes: submitter, time, nonce and number of starts, big-endian.
+/// Length of a record in bytes: submitter, time, nonce and number of starts, big-endian.
 const RECORD_LEN: usize = 32 + 8 + 8 + 4;
 
 /// Durable counts of starts; cheap to clone. Its methods block the thread.
@@ -26,7 +29,8 @@ pub(super) struct StartLog(Arc<Mutex<StartFile>>);
 struct StartFile {
     path: PathBuf,
     starts: JobStarts,
-    /// Number of appends before the file is written again; 0 if it may end in a partial count.
+    /// Appends that remain until the file is compacted. It is 0 whenever the file may end in a
+    /// partial record (after opening it, or a failed write), so that the next write replaces it.
     appends_left: usize,
 }
 
@@ -70,8 +74,8 @@ impl StartLog {
 impl StartFile {
     /// Stores a count; after an error, the count is unchanged.
     fn write(&mut self, count: StartCount) -> io::Result<()> {
-        // A failed write may leave a partial count. `appends_left` then stays 0, so that the next
-        // write replaces the file.
+        // `take` sets `appends_left` to 0 for the duration of the write. If the write fails and
+        // leaves a partial record, it stays 0, and the next write replaces the file.
         let appends_left = std::mem::take(&mut self.appends_left);
         if appends_left == 0 {
             self.rewrite(count)?;
@@ -85,7 +89,7 @@ impl StartFile {
         Ok(())
     }
 
-    /// Atomically replaces the file with the valid counts, followed by `count`.
+    /// Atomically replaces the file with each job's latest count, followed by `count`.
     fn rewrite(&self, count: StartCount) -> io::Result<()> {
         let bytes: Vec<u8> = self.starts.counts().chain([count]).flat_map(encode).collect();
 

@@ -1,4 +1,4 @@
-//! Cancellation of whole maps.
+//! Cancellation of a whole map (a batch of jobs, one for each input).
 //!
 //! The cluster state knows only single jobs. If these were merely cancelled, the map would go on to
 //! submit further jobs. The cancellation of a map is therefore sent to the node that submits them.
@@ -45,6 +45,7 @@ pub(super) fn serve(base: &Base, maps: Maps) {
 impl Maps {
     /// Stops the submission of further jobs of a map. The caller cancels the open jobs.
     pub(crate) async fn halt(&self, id: u64) -> Result<(), MapError> {
+        // Another node has to be told only if it runs the map and still has jobs to submit.
         let pending_submitter =
             self.read(|maps| Some(maps.get(&id)?.pending_submitter()))?.ok_or(MapError::Unknown)?;
         let Some(submitter) = pending_submitter.filter(|node| *node != self.node) else {

@@ -1,4 +1,4 @@
-//! Sent files and results of the maps of `covey map --detach`.
+//! Input files and results of *detached* maps: batches of jobs started with `covey map --detach`.
 //!
 //! The client of a detached map puts the files of all jobs into the content store, and exits. This
 //! node keeps the files while the map is open. A client may come back later to wait for the
@@ -80,8 +80,8 @@ impl Maps {
         }
     }
 
-    /// Protects the files that the client has sent for the map `id` from eviction; without a plan,
-    /// releases them. Blocks the thread.
+    /// Protects the input files of the map `id` from eviction from the content store. If `plan` is
+    /// `None`, releases them instead. Blocks the thread.
     pub(super) fn keep_files(&self, id: u64, plan: Option<&MapPlan>) -> io::Result<()> {
         let jobs = plan.map(MapPlan::prepared_jobs).unwrap_or_default();
         let files: BTreeSet<_> = jobs.iter().flat_map(JobSpec::files).collect();

@@ -1,8 +1,9 @@
 //! Moves the output files of jobs into the folders of the caller.
 //!
-//! A fetched file replaces an existing file of the same name, as with `cp`. The existing file is
-//! kept, and the fetched one gets another name, in three cases: another job of the same command
-//! wrote it, it changed while the command ran, or the job failed.
+//! The files are first unpacked into a *staging* folder, and moved from there. A fetched file
+//! replaces an existing file of the same name, as with `cp`. In three cases the existing file is
+//! kept instead, and the fetched one gets another name: another job of the same command wrote the
+//! existing file, that file changed while the command ran, or the job failed.
 
 use std::{
     collections::BTreeSet,
@@ -140,7 +141,8 @@ impl JobDownload {
     /// job may have returned one that points outside the folder.
     fn move_entry(&mut self, from: &Path, to: &Path) -> io::Result<()> {
         if let Some(reason) = self.refused.get(from) {
-            // A job may return a link that it was sent, which is no conflict worth reporting.
+            // If an identical entry exists already, nothing is missing, so we do not report it.
+            // This happens when a job returns a link that was among its inputs.
             if !is_same(from, to) {
                 let message =
                     format!("{} of job {} is left out, as {reason}", to.display(), self.job);

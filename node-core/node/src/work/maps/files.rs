@@ -24,7 +24,8 @@ use tar::{Builder, EntryType, Header};
 
 use super::JobSetupError;
 
-/// Retries of storing the files of a job while the content store is full.
+/// Decides whether to retry storing a job's files while the content store is full. Waiting helps as
+/// long as other jobs are open (queued or running), because their files are released when they end.
 #[derive(Debug, Default)]
 pub struct UploadRetries {
     /// Consecutive attempts that failed while no job was open.
@@ -37,7 +38,7 @@ impl UploadRetries {
     /// within 15 seconds.
     const MAX_IDLE: u32 = 4;
 
-    /// Returns the pause before the next attempt; `None` if the map will free no more space.
+    /// Returns the pause before the next attempt; `None` if it is time to give up.
     pub fn next_pause(&mut self, open_jobs: usize) -> Option<Duration> {
         self.idle_count = if open_jobs > 0 { 0 } else { self.idle_count + 1 };
         if self.idle_count > Self::MAX_IDLE {
@@ -159,8 +160,9 @@ fn add_folder(
 /// Adds the entry of `parent` at `path`, which was listed as `kind`. Sockets, pipes and devices are
 /// left out.
 ///
-/// A container or a confined program may replace the entry by a link meanwhile, so the entry is
-/// opened through `parent`, which no path can leave.
+/// A container or a confined program could swap the entry for a symbolic link after we listed it,
+/// to make us pack a file from elsewhere. Opening it through `parent` prevents that, because `Dir`
+/// refuses to follow a link out of its folder.
 fn add_entry(
     archive: &mut Builder<impl io::Write>,
     parent: &Dir,

@@ -48,7 +48,7 @@ pub struct MapView {
     /// Folder of this computer that gets the results.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub results: Option<String>,
-    /// Number of jobs whose results got other names, because their names were taken.
+    /// Number of jobs whose result files were renamed, so as not to overwrite existing files.
     pub renamed: usize,
     /// `true` if this node can run the failed and cancelled jobs again.
     pub can_resume: bool,
@@ -81,7 +81,7 @@ pub struct MapItemView {
     pub job: Option<u64>,
     /// Computer that runs or ran the job.
     pub node: Option<NodeId>,
-    /// Reason of a failure, or the results that got other names.
+    /// Reason for a failure, or a message about the result files that were renamed.
     pub note: Option<String>,
 }
 
@@ -102,8 +102,10 @@ struct SubmittedJob<'a> {
     task: &'a Task,
 }
 
-/// Groups the jobs of the cluster and the records of this node into maps, by id. A map without
-/// an id of its own has the number of its first job.
+/// Groups the cluster's jobs and this node's records into maps, by id.
+///
+/// Single jobs, runs of schedules and workflows are shown as maps too. They have no map id, so the
+/// number of their first job serves as one.
 pub(super) fn collect<'a>(
     state: &'a ClusterState,
     records: &'a BTreeMap<u64, MapRecord>,
@@ -111,6 +113,7 @@ pub(super) fn collect<'a>(
     let mut maps = BTreeMap::new();
     for (id, record) in records {
         let kind = if record.plan.is_single_job() { MapKind::Job } else { MapKind::Map };
+        // The id of a map is the time at which it was started.
         maps.insert(
             *id,
             MapJobs { kind, at: Wall(*id), jobs: BTreeMap::new(), record: Some(record) },
@@ -124,6 +127,7 @@ pub(super) fn collect<'a>(
         let (id, kind) = match (task.spec.map, workflow) {
             (Some(position), _) if position.size > 1 => (position.id, MapKind::Map),
             (Some(position), _) => (position.id, MapKind::Job),
+            // Only the queues of schedules have an `alone_rule`.
             (None, _) if task.spec.queue.alone_rule().is_some() => (job, MapKind::Schedule),
             (None, Some(name)) => (*workflow_ids.entry(name).or_insert(job), MapKind::Workflow),
             (None, None) => (job, MapKind::Job),
@@ -157,7 +161,8 @@ pub(super) fn list(maps: &BTreeMap<u64, MapJobs<'_>>) -> Vec<MapView> {
 
     let mut views = Vec::new();
     for (id, map) in rows {
-        // Later jobs must not hide a map whose results a person has yet to fetch.
+        // A map from `covey map --detach` is listed even beyond the limit, because someone may
+        // still have to fetch its results.
         let is_detached = map.record.is_some_and(|record| record.plan.prepared.is_some());
         if views.len() < MAX_ROWS || is_detached {
             views.push(map.view(*id));
@@ -210,7 +215,8 @@ impl MapJobs<'_> {
         self.jobs.values().filter(|job| !job.task.is_over()).map(|job| job.number).collect()
     }
 
-    /// Returns the node that may submit further jobs of a map without a record on this node.
+    /// Returns the node that started this map, if it may still have jobs to submit. Returns `None`
+    /// if this node has the map's record, since it is then the submitter itself.
     pub(super) fn pending_submitter(&self) -> Option<NodeId> {
         if self.record.is_some() {
             return None;
@@ -298,8 +304,8 @@ impl MapJobs<'_> {
         position.size.saturating_sub(position.index).saturating_sub(1)
     }
 
-    /// Returns `true` if the unsubmitted jobs of an ended map were dropped. A named map never
-    /// counts, because its missing jobs may have succeeded in an earlier run.
+    /// Whether an ended map gave up its unsubmitted jobs after a failure. For a named map we cannot
+    /// tell, and assume not: it also skips the jobs that succeeded in an earlier run.
     fn has_stopped_early(&self) -> bool {
         self.jobs
             .values()

@@ -1,7 +1,8 @@
 //! Sleep and shutdown, as logind announces them (systemd, *Inhibitor Locks*).
 //!
-//! A delay lock makes logind wait after its announcement until the lock is closed, for five seconds
-//! by default. The node hands its agents over in that time.
+//! The node holds a *delay lock*. After announcing a sleep or a shutdown, logind waits until that
+//! lock is released, by default for at most five seconds. The node uses this time to hand its
+//! agents over to other nodes.
 
 use std::{future::pending, time::Duration};
 
@@ -20,7 +21,7 @@ const DEFAULT_DELAY: Duration = Duration::from_secs(5);
 /// Timeout of a hand-over, even if logind would wait longer. A laptop whose lid was closed may be
 /// about to go into a bag, and must not keep running there.
 const MAX_DELAY: Duration = Duration::from_secs(30);
-/// Part of the delay that remains after the hand-over, for the last messages.
+/// Time that is kept back from logind's delay, to send the last messages after the hand-over.
 const DELAY_RESERVE: Duration = Duration::from_millis(500);
 /// Interval between two checks for running jobs; a computer is idle for minutes before it sleeps.
 const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -101,8 +102,8 @@ impl Logind {
         let mut checks = interval(JOB_CHECK_INTERVAL);
         checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
 
-        // `Some(None)` marks a refused lock, which is not requested again until the jobs have
-        // ended.
+        // `None`: no job runs. `Some(Some(_))`: we hold the lock. `Some(None)`: logind has refused
+        // the lock, and we do not ask again until the running jobs have ended.
         let mut lock: Option<Option<OwnedFd>> = None;
         loop {
             checks.tick().await;

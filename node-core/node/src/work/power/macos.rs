@@ -1,7 +1,8 @@
 //! Sleep and battery on macOS (Apple, Technical Q&A 1340).
 //!
-//! The system asks before a sleep for idleness, announces every sleep, and waits up to 30 seconds
-//! for each response. A shutdown arrives as the termination signal.
+//! macOS asks for permission before an idle computer goes to sleep. It also announces every sleep,
+//! whatever the cause, and waits up to 30 seconds for each response. A shutdown needs no handling
+//! here, because it arrives as the termination signal.
 
 use std::{process::Command, thread, time::Duration};
 
@@ -11,7 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::transition;
 use crate::{base::Base, work::jobs::Jobs};
 
-/// Timeout of a hand-over; leaves a third of the system's delay to a busy computer.
+/// Timeout for moving agents to other nodes. Of the 30 s, it leaves a margin for a busy computer.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Notification of the system.
@@ -84,6 +85,7 @@ impl EventHandler for PowerListener {
     }
 
     fn sleep(&mut self) {
+        // Blocks, and thereby delays the sleep, until the node has handed its agents over.
         self.ask(PowerEvent::Sleep);
     }
 

@@ -10,7 +10,7 @@ use crate::base::{Base, requests::DriverRequest};
 /// Time for this node's announcement of its sleep to reach the other members.
 const FLUSH_DELAY: Duration = Duration::from_millis(100);
 
-/// Hands over for at most `limit`, and then announces the sleep to the other members.
+/// Moves this node's work to other members for at most `limit`, and then announces the sleep.
 pub(super) async fn suspend(base: &Base, limit: Duration) {
     tracing::info!("computer is about to sleep");
     hand_over(base, limit).await;

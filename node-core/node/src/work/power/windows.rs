@@ -27,7 +27,7 @@ use crate::{
 const SLEEP_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// Time for which the system waits at a shutdown, before it offers to kill a process.
 const SHUTDOWN_DELAY: Duration = Duration::from_secs(5);
-/// Timeout of a hand-over before a shutdown; leaves the rest of the delay to the stop.
+/// Timeout of a hand-over before a shutdown. The rest of `SHUTDOWN_DELAY` is for stopping the node.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between checks for running jobs; a computer idles at least a minute before it sleeps.
 const JOB_CHECK_INTERVAL: Duration = Duration::from_secs(5);
@@ -137,13 +137,15 @@ fn on_message(message: u32, parameter: usize) -> Option<isize> {
         (WM_POWERBROADCAST, PBT_APMRESUMEAUTOMATIC) => {
             let _ = ANNOUNCEMENTS.send(PowerMessage::Wake);
         }
+        // A parameter of 0 would mean that the log-off or shutdown was cancelled.
         (WM_ENDSESSION, 1..) => {
             let _ = ANNOUNCEMENTS.send(PowerMessage::Shutdown);
             // The system kills the process when this function returns. Waiting lets the process
             // exit by itself, once its node has stopped.
             thread::sleep(SHUTDOWN_DELAY);
         }
-        // `taskkill` asks all windows of a process to close.
+        // `taskkill` asks all windows of a process to close. Marking the message as handled keeps
+        // this window open, so that it still gets the announcements.
         (WM_CLOSE, _) => return Some(0),
         _ => {}
     }

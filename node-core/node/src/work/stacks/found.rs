@@ -1,4 +1,4 @@
-//! Projects of Compose that a member could adopt.
+//! Finds the Compose projects that a member could adopt.
 //!
 //! To adopt a project is to put it under Covey's control. Each member answers the query of this
 //! module with the projects that its container engine knows and that Covey does not run yet.
@@ -32,7 +32,7 @@ pub struct FoundStack {
     pub running: u32,
 }
 
-/// Asks for the projects of a member's engine. The error says why the engine was not read.
+/// Asks a member for its adoptable projects. An error says why they could not be listed.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct FoundStacksQuery;
 

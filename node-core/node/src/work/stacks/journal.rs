@@ -12,19 +12,24 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 
-/// Work that remains for a stack.
+/// Stage that a hand-over has reached. An adoption goes through `Copy` and `Switch`, and ends with
+/// either `Park` or `Undo`. A release has a single stage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum JournalEntry {
     /// The data is being copied; the containers of Compose are untouched.
     Copy,
-    /// The containers may have stopped, and the agent may exist.
+    /// The stack is switching to Covey: Compose's containers may be stopped already, and the agent
+    /// may have been created.
     Switch(Vec<OldContainer>),
     /// The stack runs under Covey, and the old containers have to be replaced by stopped copies.
     Park(Vec<OldContainer>),
-    /// The adoption has failed for `reason`, and the containers have to come back.
+    /// The adoption has failed for `reason`, and Compose's containers have to be restored.
     Undo { containers: Vec<OldContainer>, reason: String },
-    /// The stack may have stopped, and `project` may have placeholders and `new_volumes`.
+    /// A release is under way, and the stack may be stopped already. We may also have created
+    /// `new_volumes` for the Compose project, and *placeholders*: dummy containers from which
+    /// Compose inherits anonymous volumes. `was_running` tells an undo whether to start the stack
+    /// again.
     Release { project: String, new_volumes: Vec<String>, was_running: bool },
 }
 

@@ -42,6 +42,7 @@ pub(super) async fn journal(base: Base, stacks: Stacks) {
         for name in names {
             // The claim fails if a task is still working on this entry.
             if let Some(operation) = stacks.claim(&name, StackStep::Undoing) {
+                // We took no steps ourselves, so there is no error to pass on.
                 recoveries.push(operation.finish(Ok(())));
             }
         }
@@ -63,7 +64,8 @@ pub(super) async fn journal(base: Base, stacks: Stacks) {
     }
 }
 
-/// Withdraws the grants that a crash, a failed update or a removal has left, until the node stops.
+/// Withdraws the unused folder permissions that a crash, a failed update or the removal of a stack
+/// has left behind, until the node stops.
 pub(super) async fn offers(base: Base, stacks: Stacks) {
     let mut ticks = Ticks::new(RETRY_INTERVAL, &base.inputs);
     while ticks.next().await {
@@ -73,8 +75,9 @@ pub(super) async fn offers(base: Base, stacks: Stacks) {
     }
 }
 
-/// Reports foreign containers on the folders of stacks that are stopped or away, until the node
-/// stops. A stack that runs here reports them in its health.
+/// Reports foreign containers that use a stack's original folders while the stack is stopped or
+/// runs on another computer, until the node stops. A stack that runs here needs no such search,
+/// because its health status already reports them.
 pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
     let me = base.id;
     let mut ticks = Ticks::new(SEARCH_INTERVAL, &base.inputs);
@@ -108,7 +111,8 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
     }
 }
 
-/// Returns the stacks whose home is this node, and that do not run on it.
+/// Returns the stacks that have their original folders on this node (their *home*), but that do
+/// not run here at the moment.
 fn absent_stacks(node: &Node, me: NodeId) -> Vec<Arc<AgentSpec>> {
     let mut absent = Vec::new();
     for spec in node.specs() {

@@ -15,8 +15,8 @@ use covey_os::{clock, folder};
 use covey_types::wire;
 use serde::{Serialize, de::DeserializeOwned};
 
-/// Size of the entries in bytes below which the journal is never compacted. This size holds a day
-/// of a schedule that runs every minute.
+/// Size of the entries in bytes below which the journal is never compacted. It is enough for a
+/// day's entries from a schedule that runs every minute.
 const MIN_COMPACTION_BYTES: u64 = 1 << 20;
 
 /// Journal of an overlay; by default a closed one.
@@ -24,7 +24,7 @@ const MIN_COMPACTION_BYTES: u64 = 1 << 20;
 pub(super) struct Journal {
     /// Path of the file, which exists as long as the overlay does; `None` once closed.
     path: Option<PathBuf>,
-    /// Length of the state in bytes.
+    /// Length in bytes of the first record, which holds the state.
     state_len: u64,
     /// Length of all complete records in bytes.
     len: u64,
@@ -34,8 +34,8 @@ pub(super) struct Journal {
 
 impl Journal {
     /// Opens a journal, and returns its overlay, if any. A record that was torn by a power cut was
-    /// never acknowledged, and is dropped. A damaged file is quarantined, and its intact
-    /// beginning is used.
+    /// never acknowledged, and is dropped. A damaged file is set aside for inspection
+    /// (quarantined), and the records before the damage are used.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Overlay>)> {
         let mut journal = Self { path: Some(path.to_owned()), ..Self::default() };
         let bytes = match fs::read(path) {
@@ -95,7 +95,7 @@ impl Journal {
         entries_len > self.state_len.max(MIN_COMPACTION_BYTES)
     }
 
-    /// Replaces all content by a state, atomically.
+    /// Atomically replaces the whole file with a single record that holds the state of `overlay`.
     pub(super) fn replace(&mut self, overlay: &Overlay) -> io::Result<()> {
         let path = self.path()?.clone();
         let record = encode_record(overlay)?;
@@ -119,7 +119,7 @@ impl Journal {
         sync_parent(path)
     }
 
-    /// Makes all further writes fail, so that the next Raft group of the cluster can open the file.
+    /// Makes all further writes fail, so that a reopened Raft group can safely take over the file.
     pub(super) fn close(&mut self) {
         self.path = None;
     }

@@ -37,7 +37,7 @@ struct SealedBid {
     nonce: [u8; 32],
 }
 
-/// Request of an auction; see `docs/market.md`.
+/// Request of an auction; see `docs/reference/auctions.md`.
 #[derive(Deserialize)]
 struct BidderRequest {
     auction: BidderAuction,
@@ -93,15 +93,18 @@ impl Bidder {
         Ok(())
     }
 
+    /// Answers `auction.bid` with the strategy for the kind of auction.
     fn bid(&self, request: &BidderRequest) -> Result<Bytes, LocalCallError> {
         let BidderRequest { auction, you } = request;
         let max_bid = self.valuation(auction).get().min(you.balance);
 
         let response = match auction.kind.as_str() {
+            // English: the price rises, so bid the minimum for as long as it is affordable.
             "english" => match auction.min_bid {
                 Some(bid) if bid.get() <= max_bid => format!(r#"{{"bid":{bid}}}"#),
                 _ => PASS.to_owned(),
             },
+            // Dutch: the price falls, so name the highest price that the bidder accepts.
             "dutch" if max_bid > 0 => format!(r#"{{"accept":{max_bid}}}"#),
             // First price: the winner pays its own bid, so a quarter of the value stays as profit.
             // Vickrey: the winner pays the second price, so the full value is the best bid.
@@ -125,6 +128,7 @@ impl Bidder {
             SealedBid { amount, nonce: entropy::bytes().map_err(|error| failed(&error))? };
         let mut sealed_bids = self.sealed_bids.lock();
         if sealed_bids.len() >= Self::MAX_SEALED_BIDS {
+            // Forget the bid in the oldest auction, which has the lowest number.
             sealed_bids.pop_first();
         }
 

@@ -1,4 +1,4 @@
-//! Projects that Compose runs in the engine, and the steps that hand them to Covey and back.
+//! Finds the projects that Docker Compose runs, and hands them to Covey and back.
 //!
 //! An *adoption* turns a project of Docker Compose into a stack of Covey: `listing` and
 //! `description` read its containers, `switch` stops them, and `parking` keeps copies of them. A

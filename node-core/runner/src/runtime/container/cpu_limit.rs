@@ -6,8 +6,8 @@ use serde_json::Value;
 use super::engine::Engine;
 use crate::runtime::lifecycle::ProgramStartError;
 
-/// Returns the field `CpuQuota` for a service of an agent: microseconds in each period of 100 ms,
-/// the default of the engines, or 0 for no limit.
+/// Returns the engine's `CpuQuota` for a service: the microseconds of CPU time that it may use in
+/// each period of 100 ms, or 0 for no limit. The service's own limit overrides the agent's.
 ///
 /// The simpler field `NanoCpus` would not do, because Docker refuses values above the number of
 /// CPUs, which differs between computers.

@@ -27,7 +27,7 @@ use crate::{
 
 /// Longest time for which a busy engine delays the start of the node.
 const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time to read the output that a stopped container wrote without an instance.
+/// Timeout for logging the output that a container wrote while nothing supervised it.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns the stacks to which the node can attach, and marks the others as ended.
@@ -49,7 +49,8 @@ async fn check_stack(stacks: &StackTable, record: &StackRecord) -> Option<Name> 
     None
 }
 
-/// Returns `true` if a container runs, or if all were stopped on purpose since the last boot.
+/// Returns `true` if a container of the stack runs. A stack also counts as up if all its services
+/// were stopped on purpose, and the computer has not rebooted since.
 async fn is_up(record: &StackRecord) -> bool {
     let engine = Engine { socket: record.socket.clone(), connections: TaskSet::default() };
     for service in record.services.values() {

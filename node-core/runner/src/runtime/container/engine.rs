@@ -129,8 +129,8 @@ impl Engine {
         let path = format!("/containers/create?name={name}");
         let result = self.call(Method::POST, &path, Some(request)).await;
 
-        // A power loss in the middle of a creation leaves Podman with storage that holds the name,
-        // but belongs to no container.
+        // If the power fails while Podman creates a container, storage is left that occupies the
+        // name although the container does not exist. Remove that storage, and try again.
         if let Err(EngineError::Reported(error)) = &result
             && let Some(id) = holder_of_name(error)
             && matches!(self.state(id).await, Err(EngineError::Missing(_)))
@@ -386,8 +386,8 @@ fn describe_failures(failures: &[(PathBuf, io::Error)]) -> String {
         .collect::<Vec<_>>()
         .join("; ");
 
-    // Only Docker counts here, because Podman's socket for root denies access to users even if
-    // nobody has enabled it.
+    // A denial by Docker means that the user lacks a permission. A denial by Podman's system socket
+    // proves nothing, because ordinary users get it even if that socket is not enabled.
     let is_docker_denied = failures.iter().any(|(socket, error)| {
         socket.ends_with("docker.sock") && error.kind() == io::ErrorKind::PermissionDenied
     });
@@ -425,7 +425,7 @@ fn is_port_taken(error: &str) -> bool {
     PORT_TAKEN_PATTERNS.iter().any(|pattern| error.contains(pattern))
 }
 
-/// Returns the id in Podman's error for a container name that is taken.
+/// Extracts the id of the container that has the name from Podman's "name is already in use" error.
 fn holder_of_name(error: &str) -> Option<&str> {
     const ID_LEN: usize = 64;
 

@@ -34,8 +34,9 @@ use crate::{
 
 /// Variable that marks the processes of one command.
 const MARK_VARIABLE: &str = "COVEY_EXEC";
-/// Script that ends the processes whose environment contains `$0`. Engines cannot end a command,
-/// and let it run after its client has left. The script needs little more than a shell.
+/// Script that ends the processes whose environment contains the mark, which it gets as `$0`.
+/// Without it, a command would keep running after its client has left. It avoids tools such as
+/// `grep`, which an image may lack.
 const KILL_SCRIPT: &str = r#"for signal in HUP KILL; do for process in /proc/[0-9]*; do
 while read -r line || [ -n "$line" ]; do
 case $line in *"$0"*) kill -s $signal "${process#/proc/}";; esac
@@ -47,7 +48,8 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 const STDERR: u8 = 2;
 
 impl InstanceContainer {
-    /// Runs a command until its end, or until `output` is closed. Returns the last output.
+    /// Runs a command until it ends, or until `output` is closed. Returns the final item for
+    /// `output`, which tells how the command ended.
     ///
     /// The command starts under a read lock of `gate`, so that no snapshot pauses the container
     /// meanwhile.
@@ -74,11 +76,13 @@ impl InstanceContainer {
             if let Some(size) = command.terminal {
                 self.resize(&id, size).await;
             }
+            // `copy_input` returns whenever the terminal is resized, and `None` at the input's end.
             while let Some(size) = copy_input(&mut input, &mut writer).await {
                 self.resize(&id, size).await;
             }
 
-            // The command may keep writing after its input has ended.
+            // The command may keep writing after its input has ended. This future therefore never
+            // completes, which would end the `select!` below.
             input.close();
             let _closed_already = writer.shutdown().await;
             pending::<()>().await;

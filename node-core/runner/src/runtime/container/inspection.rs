@@ -103,7 +103,7 @@ impl Engine {
     /// Docker also stops containers when it shuts down. It accepts no request then, and has
     /// forgotten its events afterwards, so such an end counts as a crash.
     pub(super) async fn was_stopped(&self, container: &Inspection) -> bool {
-        // Podman states the answer from version 4.7 on.
+        // From version 4.7 on, Podman records who stopped a container. Docker lacks this route.
         let path = format!("/v4.0.0/libpod/containers/{}/json", container.id);
         let description: serde_json::Value = self.get(&path).await.unwrap_or_default();
         if description.pointer("/State/StoppedByUser").is_some_and(|it| it == true) {
@@ -152,6 +152,7 @@ async fn has_stop_event(mut events: Incoming, started_ns: i64, is_podman: bool) 
                     is_cleaned_up = true;
                     deadline = Instant::now() + EVENT_TIMEOUT;
                 }
+                // Podman's cleanup is still to come, or the signal may be part of a stop.
                 "die" if is_podman && !is_cleaned_up => deadline = start + SIGNAL_TIMEOUT,
                 "kill" => deadline = start + SIGNAL_TIMEOUT,
                 _ => {}

@@ -105,14 +105,16 @@ impl Engine {
         let mut logged = *cursor.position.lock();
         let now = clock::wall().0 / 1_000;
         if logged.second > now {
-            // The clock was set back.
+            // The clock was set back. New output would seem older than the cursor and be skipped,
+            // so the cursor moves back too.
             logged = OutputPosition { second: now, frames: 0 };
         }
 
         let options = "follow=true&stdout=true&stderr=true&timestamps=true&tail=all";
         let path = format!("/containers/{name}/logs?{options}&since={}", logged.second);
         let mut body = match self.request(Method::GET, &path, None).await {
-            // Some log drivers cannot be read. The call still lasts until the container ends.
+            // Some log drivers cannot be read. Callers take the return of this function as a sign
+            // that the container has ended, so wait for that instead.
             Err(EngineError::Reported(text)) if text.contains("log") && text.contains("driver") => {
                 log.write(LogStream::Host, format!("its output is not available: {text}"));
                 let path = format!("/containers/{name}/wait");
@@ -214,7 +216,9 @@ impl ContainerOutput {
             self.position = OutputPosition { second, frames: 0 };
         }
 
-        // A late frame of the other stream is not counted, because the next request leaves it out.
+        // The two streams are not strictly ordered, so a frame from an earlier second can arrive
+        // late. A request that resumes at the current second will not return that frame, and
+        // counting it would make that request skip one frame too many.
         if second == self.position.second {
             self.position.frames += 1;
         }

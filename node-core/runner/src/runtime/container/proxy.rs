@@ -1,9 +1,10 @@
 //! Container that runs the [`FileProxy`] of a node without root.
 //!
 //! Containers write files under their own user ids, which such a node may not read for a snapshot.
-//! The engine lends the rights that the node lacks: the container has an empty image, and runs the
-//! node's guard program as `root`, with the libraries of the computer. It sees the data folders,
-//! the folders that the node sends, and no network. It ends with the node.
+//! The node therefore borrows the engine's rights. It starts a container from an empty image, which
+//! runs the node's guard program as `root`, using the computer's libraries. The container has no
+//! network, and sees the data folders and any open folder that the node passes to it with a
+//! request. It ends with the node.
 
 use std::{
     fs, io,
@@ -39,7 +40,7 @@ use crate::{
 pub(super) const EMPTY_IMAGE: &str = "localhost/covey-empty";
 /// Tar archive without files: two blocks of zeros.
 const EMPTY_ARCHIVE: &[u8] = &[0; 1_024];
-/// Places of the dynamic linker and of libraries, also under Nix and Guix.
+/// Paths of the dynamic linker and of libraries, also under Nix and Guix.
 const LIBRARY_PATHS: [&str; 6] = ["/usr", "/lib", "/lib64", "/etc/ld.so.cache", "/nix", "/gnu"];
 /// Path of the guard in the container.
 const GUARD_PATH: &str = "/covey-guard";
@@ -73,7 +74,8 @@ impl ProxyContainer {
 
     /// Starts the container for the data folders in `root`, and connects to the proxy in it.
     async fn start(&self, root: &Path) -> Result<FileProxy, ProgramStartError> {
-        // The sweep must come first, because it ends all containers of this node.
+        // The sweep kills the containers that earlier processes of this node have left. If it ran
+        // later, it would take the proxy for one of them.
         sweep(&self.ended, self.node).await?;
         let engine = Engine::find().await?;
         engine.ensure_empty_image().await?;

@@ -21,7 +21,7 @@ pub(super) async fn connect(socket: &Path) -> io::Result<EngineStream> {
     EngineStream::connect(socket).await
 }
 
-/// Fails: Windows has no guard, so a container would outlive its node.
+/// Always fails. Windows has no guard process that would kill the containers if the node died.
 #[cfg(windows)]
 pub(super) async fn connect(_: &Path) -> io::Result<EngineStream> {
     std::future::ready(Err(io::Error::other("Covey runs no containers on Windows"))).await

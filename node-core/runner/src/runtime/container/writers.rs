@@ -2,8 +2,10 @@
 //!
 //! Two databases on one folder destroy it, and a habitual `docker compose up` is enough to cause
 //! that. The node therefore looks for other writers before it starts a service, while the service
-//! runs, and before it writes a snapshot to the user's folders. The *home* of a project is the
-//! computer whose paths its compose file names.
+//! runs, and before it writes a snapshot to the user's folders.
+//!
+//! A project's *home* is the computer that the paths in its compose file refer to. A *place* is a
+//! host path or an engine volume that a container mounts.
 
 use std::{
     collections::BTreeMap,
@@ -33,17 +35,19 @@ use super::{
 
 /// Label by which a person lets a container, such as a file manager, write to the files of agents.
 const SHARING_LABEL: &str = "covey.shares-files";
-/// Longest wait for an event. It is limited because an event between two requests is missed.
+/// Longest wait for an event. Events that happen between two of our requests are never delivered,
+/// so the caller has to look at the containers again from time to time.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// URL-encoded form of `{"event":["start","destroy"]}`.
 const EVENT_FILTER: &str = "%7B%22event%22%3A%5B%22start%22%2C%22destroy%22%5D%7D";
 
-/// Relation of this computer to a project, which decides the files and containers that count.
+/// How this computer relates to a project. This decides which files and containers can conflict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WriterScope {
-    /// The paths and volumes of the project are those of this computer.
+    /// This is the project's home, so the project uses the paths and volumes in its compose file.
     Home,
-    /// The data of the project is in the node's folder; its paths may have other files here.
+    /// The project has moved here, and keeps its data in the node's own folder. The data paths in
+    /// its compose file may exist here too, but then hold unrelated files.
     Away,
     /// Like `Home`, but ignores the containers of Compose that adopting the project will stop.
     Adoption,
@@ -90,15 +94,16 @@ struct ListedMount {
     is_writable: bool,
 }
 
-/// Describes a container on this computer beside which an agent must not start, with the remedy;
-/// `None` if there is none, or no engine answers.
+/// Looks for a container on this computer that conflicts with the agent, and returns a message that
+/// tells the user what to do. Returns `None` if there is no conflict, or if no engine answers.
 pub async fn other_writer(spec: &AgentSpec, scope: WriterScope) -> Option<String> {
     let engine = Engine::find().await.ok()?;
     let writer = engine.other_writer(spec, scope).await.ok()??;
     Some(writer.text)
 }
 
-/// Describes a running container that can write to one of `paths`, and may not share them.
+/// Returns a message about a running container that can write to one of `paths`, if there is one.
+/// Containers that are allowed to share the files are ignored.
 pub(crate) async fn writer_of(paths: &[PathBuf]) -> Result<Option<String>, String> {
     let engine = Engine::find().await.map_err(|_| "the container engine does not answer")?;
     let mut containers = engine.listed_containers().await.map_err(|error| error.to_string())?;
@@ -124,7 +129,7 @@ fn describe_path_writer(containers: &[ListedContainer], paths: &[String]) -> Opt
 }
 
 impl Engine {
-    /// Finds a container beside which an agent must not start.
+    /// Finds a container that conflicts with the agent, which must then not start.
     pub(super) async fn other_writer(
         &self,
         spec: &AgentSpec,
@@ -168,7 +173,8 @@ impl Engine {
         let _no_event = timeout(EVENT_TIMEOUT, event).await;
     }
 
-    /// Lists all containers, with the volumes of active foreign containers resolved to folders.
+    /// Lists all containers. For running containers that Covey did not create, it also looks up
+    /// which folders their volumes really point to.
     async fn listed_containers(&self) -> Result<Vec<ListedContainer>, EngineError> {
         let mut containers: Vec<ListedContainer> = self.containers(None).await?;
         for container in &mut containers {
@@ -179,7 +185,8 @@ impl Engine {
         Ok(containers)
     }
 
-    /// Gives each volume that stands for a folder (`o: bind`) that folder as its source.
+    /// A volume created with the option `o: bind` is just another name for a host folder. This sets
+    /// the source of each such mount to that folder, so that it can be compared with other paths.
     async fn resolve_volumes(&self, container: &mut ListedContainer) {
         let Some(mounts) = &mut container.mounts else { return };
         for mount in mounts {
@@ -195,7 +202,8 @@ impl Engine {
 }
 
 impl ListedContainer {
-    /// Describes the conflict with an agent. Blocks, because it resolves links.
+    /// Returns a message for the user if this container conflicts with the agent. Blocks, because
+    /// it resolves links.
     ///
     /// Agents and [tools](Self::is_tool) may share files with a service, unless they
     /// are a second copy of that service.
@@ -203,8 +211,9 @@ impl ListedContainer {
         let Runtime::Project(project) = &spec.runtime else { return None };
         let name = self.name();
 
-        // Even a stopped container of Compose conflicts unless it was renamed: it has the name of
-        // Covey's container, and may start at the next boot.
+        // A container that Compose created conflicts even when it is stopped: it occupies the name
+        // that Covey's container needs, and may start at the next boot. It is harmless only once it
+        // has been stopped and renamed.
         if self.is_service_of(project) && (self.is_active() || !name.ends_with(RENAMED_SUFFIX)) {
             return Some(format!(
                 "Docker Compose has created the container {name}; run `docker compose down` in the \
@@ -216,7 +225,8 @@ impl ListedContainer {
             return None;
         }
 
-        // The replicas of one agent may share files.
+        // Another agent's container is fine if this agent allows sharing, or if both are replicas
+        // of the same agent.
         let agent = self.label("covey.agent").and_then(|name| Name::new(name).ok());
         if let Some(agent) = &agent
             && (spec.placement.shared_folders || base_name(agent) == base_name(&spec.name))
@@ -228,6 +238,7 @@ impl ListedContainer {
             project.services.values().find(|service| self.is_copy_of(project, service, scope));
         let may_share = agent.is_some() || self.is_tool();
 
+        // Collect the places that this container must not write to, and see whether it does.
         let mut forbidden = Vec::new();
         if let Some(service) = copied_service {
             forbidden
@@ -269,7 +280,8 @@ impl ListedContainer {
         self.label(SHARING_LABEL).is_none() && mounts.any(|mount| mount.source == path)
     }
 
-    /// Returns the service of which `docker compose up` made this container a second copy.
+    /// If `docker compose up` started this container as a second copy of one of the agent's
+    /// services, returns the name of that service.
     ///
     /// A one-off command, such as `docker compose run db psql`, does not count as a copy.
     fn duplicated_service(&self, spec: &AgentSpec, scope: WriterScope) -> Option<String> {
@@ -371,8 +383,9 @@ fn local_mounts<'a>(
     mounts
 }
 
-/// Returns the places to which only the project may write: its data, and mounts without a class.
-/// Stacks often share a folder of another class, such as one for downloads.
+/// Returns the places that only this project may write to: its data mounts, and mounts that have
+/// no `MountClass` yet. Other classes are left out, because stacks often share such folders on
+/// purpose, for example a folder for downloads.
 fn exclusive_places(project: &Project, scope: WriterScope) -> Vec<UnprotectedPlace> {
     let mut places = Vec::new();
     for mount in project.service_mounts() {

@@ -18,7 +18,8 @@ use crate::{
 };
 
 impl HostInner {
-    /// Reports the catalog of an agent to the node, and any history that was deleted for room.
+    /// Reports an agent's catalog to the node. If old snapshots of any agent were deleted to free
+    /// space since the last report, the node is told about those first.
     pub(crate) async fn report_data(&self, name: &Name, outcome: DataOutcome) {
         for (agent, count) in self.programs.folders.take_shed_counts() {
             self.emit_report(agent, DataOutcome::HistoryShed(count)).await;
@@ -54,7 +55,8 @@ impl HostInner {
             .map_err(|error| FetchError::Store(error.to_string()))
     }
 
-    /// Fetches one tree of a snapshot of `size` bytes, and makes room for it if necessary.
+    /// Fetches one of a snapshot's file trees, and deletes old snapshots if it does not fit. `size`
+    /// is the size of the snapshot in bytes.
     async fn fetch_tree(
         &self,
         name: &Name,

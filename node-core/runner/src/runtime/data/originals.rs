@@ -20,10 +20,11 @@ use crate::{
 
 /// Interval at which an instance records that it still runs.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);
-/// Shortest time for which such a record holds. No stack is taken over sooner.
+/// Lower bound for the takeover delay: no other node takes a stack over sooner than this.
 const MIN_WRITE_SPAN: Duration = Duration::from_secs(15);
 
-/// Checks outdated original folders, while the stack may still run on another node.
+/// Checks that a stack can return to its outdated original folders: they must have no edits, and no
+/// other program may be writing to them. The stack may still be running on another node.
 pub(super) async fn check_return(
     host: &HostInner,
     name: &Name,
@@ -35,17 +36,20 @@ pub(super) async fn check_return(
 
     let agent = name.clone();
     let check = host.on_disk(move |folders| {
+        // Only a stack with grants (permissions to use the user's folders) has original folders.
         if folders.has_grants(&agent) { folders.check_return(&agent) } else { Ok(()) }
     });
     let result = check.await;
     host.report_data(name, DataOutcome::Done).await;
 
-    // A `Store` error would exclude this node for minutes after the cause has gone. That is needed
-    // neither for edits, which exclude it by themselves, nor while the stack runs elsewhere.
+    // The kind of error matters. After a `Store` error, the cluster avoids this node for minutes,
+    // even once the cause is gone. So we return `Unavailable` where that is enough: edits already
+    // keep the stack away from this node, and a stack that still runs elsewhere can stay there.
     if let Err(error) = host.programs.folders.check_unedited(name) {
         return Err(FetchError::Unavailable(error.to_string()));
     }
 
+    // The state is handed over only after the old instance has stopped.
     let runs_elsewhere = handoff.wait_for_state().now_or_never().is_none();
     match result {
         Ok(()) => Ok(()),
@@ -56,8 +60,8 @@ pub(super) async fn check_return(
 
 /// Keeps recording that an instance runs on original folders; returns at once for other folders.
 ///
-/// Each record expires shortly before another node could take over, so that any later change counts
-/// as an edit.
+/// Each record says "the stack may write until time T". If the node crashes, changes up to T are
+/// the stack's own, and later ones are edits. T is shortly before another node could take over.
 pub(super) async fn expect_writes(host: &HostInner, name: &Name, folder: &DataFolder) {
     let agent = name.clone();
     let has_originals =

@@ -1,9 +1,12 @@
 //! Access to files of other users, which the containers of a project write.
 //!
 //! A node without root reads such a folder through the *proxy*, a helper that the container engine
-//! runs as `root`. The node writes and deletes only staged and discarded files. If these belong to
-//! others, it first *reclaims* them: the proxy makes the node's user their owner. The owners are
-//! restored before the staged files become the folder, so a folder in use never has wrong owners.
+//! runs as `root`.
+//!
+//! The node itself changes only folders that are not in use: the *staged* files, which are about to
+//! become the data folder, and folders that it deletes. If these belong to other users, it first
+//! *reclaims* them: the proxy makes the node's user their owner. The owners are restored before the
+//! staged files become the data folder, so a folder in use never has wrong owners.
 
 use std::{
     fmt::Debug,
@@ -18,8 +21,9 @@ use covey_types::{ContentId, Name};
 
 use super::{DataFolders, STAGED};
 
-/// Name of an empty file in the directory of an agent whose folder may have files of other users.
-/// Stored on the disk, because a folder is also read while no specification is known.
+/// Name of an empty marker file in an agent's directory. It says that the data folder may contain
+/// files of other users. The agent's specification would tell us that too, but we sometimes have to
+/// read the folder without knowing the specification.
 const FOREIGN: &str = "foreign";
 
 /// Users who own the files of a data folder.
@@ -44,7 +48,8 @@ impl DataFolders {
         self.reclaiming(path, || folder::remove(path))
     }
 
-    /// Runs an operation on the folder `path`. After a denial, reclaims the folder and tries again.
+    /// Runs an operation on the folder `path`. If permission is denied, reclaims the folder and
+    /// tries again.
     pub(super) fn reclaiming(
         &self,
         path: &Path,
@@ -119,7 +124,7 @@ impl DataFolders {
         }
     }
 
-    /// Records that a newly replaced folder has no files of other users, if that is so.
+    /// Removes the `FOREIGN` marker if the folder was just replaced by files of the node's user.
     pub(super) fn reset_owners(&self, name: &Name, owners: FileOwners) -> io::Result<()> {
         let marker = self.agent_path(name).join(FOREIGN);
         if owners == FileOwners::Node && marker.try_exists()? {

@@ -13,8 +13,8 @@ use super::{DataFolders, STAGED};
 use crate::leftovers::{LeftoverOrigin, Leftovers};
 
 impl DataFolders {
-    /// Makes the latest leftover of an agent its data folder, unless the leftover is older than
-    /// `since`, or the data set has a folder.
+    /// Turns the agent's latest leftover into its data folder. Does nothing if the leftover is
+    /// older than `since`, or if the agent already has a data folder.
     pub(crate) fn adopt_leftover(
         &self,
         name: &Name,
@@ -22,7 +22,8 @@ impl DataFolders {
         since: Wall,
         set: DataSetId,
     ) -> io::Result<()> {
-        // A removed agent of this name may have left its folder.
+        // Each new agent gets a new data set id. A folder with another id was left by a removed
+        // agent of the same name, and has to make way.
         if let Some(former) = &self.catalog(name).folder
             && former.version.set != set
         {
@@ -41,6 +42,8 @@ impl DataFolders {
             return Ok(());
         }
 
+        // Forget any folder that the catalog still lists, so that the leftover's files are not
+        // mistaken for that folder's version.
         self.update(name, |catalog| catalog.folder = None)?;
         folder::create_private(&agent_path)?;
         match fs::rename(&leftover.path, &path) {

@@ -1,7 +1,8 @@
-//! Open folders that pass from one instance of a stack to the next, while its containers run.
+//! Hands a data folder from one instance of a stack to the next, while its containers keep running.
 //!
 //! This happens after a restart of the node, and in an update. The containers keep writing, so only
-//! the catalog changes, and never a file of the folder.
+//! the agent's catalog (the record of its folder and snapshots) changes, and never a file. The
+//! catalog shows the folder as *open*, which means in use, the whole time.
 
 use std::{collections::BTreeSet, io};
 
@@ -15,11 +16,12 @@ use super::DataFolders;
 impl DataFolders {
     /// Takes over an open folder, and touches none of its files.
     ///
-    /// If `start` is for an update, the trial of that update does not begin yet.
+    /// If `start` is for an update, the catalog does not record that yet. `begin_trial` does so
+    /// later, after it has taken the snapshot to roll back to.
     ///
     /// # Errors
     ///
-    /// The agent has to continue from other files.
+    /// The folder is not open, or `start` needs other files than the folder has.
     pub(crate) fn attach(&self, name: &Name, start: &DataStart) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
@@ -31,6 +33,7 @@ impl DataFolders {
 
         // An error, as on a full disk, does no harm: the stored catalog marks the folder as open.
         let _ = self.update(name, |catalog| {
+            // `open` would begin the update's trial, so the previous value is put back.
             let trial = catalog.trial;
             catalog.open(self.node, &DataStart { before_update: None, ..start.clone() });
             catalog.trial = trial;
@@ -45,7 +48,7 @@ impl DataFolders {
         self.agent_entry(name).folder.lock().has_instance = false;
     }
 
-    /// Returns the `paths` at which two trees differ; all of them if that is unknown.
+    /// Returns those of `paths` that differ between two scans, or all of them if that is unknown.
     pub(crate) fn changed_paths(
         &self,
         before: Option<ContentId>,

@@ -1,7 +1,8 @@
 //! Changes that a person makes to the data folder of a stopped agent.
 //!
-//! A folder is *closed* once the last snapshot of its instance is taken. People can still change
-//! its files, and these changes need a snapshot too, or they would not follow the agent.
+//! A folder is *open* while an instance uses it, and *closed* once the instance has stopped and its
+//! last snapshot is taken. The user can still change the files afterwards, for example to fix a
+//! configuration. These changes need a snapshot too, or the agent would lack them on another node.
 
 use std::io;
 
@@ -18,6 +19,7 @@ impl DataFolders {
         let mut folder = agent_entry.folder.lock();
 
         let catalog = self.catalog(name);
+        // Without a folder, there is nothing to save.
         let Some(state) = &catalog.folder else { return Ok(true) };
         if folder.has_instance || state.is_open() {
             return Ok(false);
@@ -38,7 +40,8 @@ impl DataFolders {
             return false;
         }
 
-        // An absent disk or container engine is no sign of a change.
+        // If a disk is not mounted or the container engine is down, the scan below fails, which
+        // would look like a change. So first check that all parts of the folder can be read.
         let path = self.path(name);
         let is_reachable = self.proxy_for(name).is_ok()
             && self.places(name).is_ok()
@@ -47,12 +50,15 @@ impl DataFolders {
             return false;
         }
 
+        // `is_behind` means that the latest attempt at a snapshot failed.
         let files = self.scan_folder(name, &mut folder);
         let is_saved = !state.is_behind && files.is_ok_and(|files| catalog.is_unchanged(&files));
         if is_saved {
             return false;
         }
 
+        // Wait until other programs have finished writing, both to the folder itself and to its
+        // places (the parts that lie elsewhere on this computer).
         writers::check_none_in(&path).is_ok() && self.check_places_unused(name).is_ok()
     }
 }

@@ -19,6 +19,7 @@ impl DataFolders {
     pub(super) fn load_catalogs(&self) {
         if let Ok(entries) = fs::read_dir(&self.root) {
             for entry in entries.flatten() {
+                // Directory names have a `+` for each `/` in the agent's name.
                 let text = entry.file_name().to_string_lossy().replace('+', "/");
                 if let Ok(name) = Name::new(&text) {
                     self.load_catalog(&name);
@@ -40,11 +41,13 @@ impl DataFolders {
         }
     }
 
-    /// Reads the catalog of an agent whose directory was missing. Returns `false` for other agents.
+    /// Loads the agent's catalog if its directory was missing earlier and has appeared since.
+    /// Returns `true` in that case, and `false` if the directory was not missing.
     ///
     /// # Errors
     ///
-    /// The directory is still missing. The agent must not start empty, nor release its snapshots.
+    /// The directory is still missing. Carrying on would start the agent with an empty folder, or
+    /// let the store delete its snapshots.
     pub(super) fn load_if_missing(&self, name: &Name) -> io::Result<bool> {
         let mut missing = self.missing.lock();
         if !missing.contains(name) {
@@ -88,7 +91,8 @@ impl DataFolders {
     fn load_catalog(&self, name: &Name) {
         let Some(mut catalog) = self.read_catalog(name) else { return };
 
-        // Places keep their version, and `repair_places` restores the rest of their folder.
+        // A stack with grants keeps data in the user's own folders. That data is still there when
+        // the node's folder is missing, and `repair_places` restores the rest.
         let is_gone = matches!(self.folder_exists(name), Ok(false)) && !self.has_grants(name);
         if is_gone {
             catalog.folder = None;
@@ -103,7 +107,8 @@ impl DataFolders {
         *self.agent_entry(name).catalog.write() = Arc::new(catalog);
     }
 
-    /// Reads the catalog of an agent, or recovers its snapshots; `None` if there are none.
+    /// Reads an agent's catalog. If the file is damaged or lost, rebuilds it from the snapshots in
+    /// the store. Returns `None` if there is neither a file nor a snapshot.
     fn read_catalog(&self, name: &Name) -> Option<Catalog> {
         let text = fs::read(self.agent_path(name).join(CATALOG));
         let error = match text.and_then(|text| Ok(serde_json::from_slice(&text)?)) {

@@ -1,8 +1,9 @@
 //! Replacement of an agent's files by files that a person chose, for example in a restore.
 //!
-//! A replacement is staged while the agent still runs, and is applied once it has stopped. Usually
-//! that only records a snapshot, which the next start turns into the data folder. A data folder
-//! with *places* (parts that lie elsewhere on this computer) is written at once instead.
+//! While the agent still runs, the new files are *staged*: unpacked beside the data folder. The
+//! replacement is applied once the agent has stopped. Usually that only records a snapshot, which
+//! the next start turns into the data folder. A data folder with *places* (parts that lie elsewhere
+//! on this computer; see `has_grants`) is written at once instead.
 
 use std::io;
 
@@ -38,11 +39,13 @@ impl DataFolders {
         writers::check_none_in(&self.path(name))
     }
 
-    /// Reads the stored objects that a replacement with `content` would write, so that damaged
-    /// objects count as missing. For places, only the changed files are read.
+    /// Reads the stored objects that a replacement with `content` would write. The store treats any
+    /// damaged object that it finds as missing, so that it can be fetched again.
     pub(crate) fn verify(&self, name: &Name, mut content: ContentId) -> io::Result<()> {
         let _guard = self.guard();
 
+        // In places, only changed files are written, so only those need checking. What remains is
+        // the part in the node's own folder, which is checked in full.
         if let Some(known) = self.catalog(name).folder_snapshot()
             && self.has_grants(name)
             && self.content.verify_changes(known.files.content, content).is_ok()
@@ -62,6 +65,7 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let catalog = self.catalog(name);
 
+        // An agent that is not running has no downtime to shorten.
         let is_open = catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
         if !is_open {
             return Ok(());
@@ -80,7 +84,7 @@ impl DataFolders {
         self.stage_with_room(name, content, summary.size)
     }
 
-    /// Records a stored tree as the first snapshot of a data set.
+    /// Records `content`, which is already in the store, as the first snapshot of a new agent.
     pub(crate) fn begin_set(
         &self,
         name: &Name,
@@ -123,7 +127,8 @@ impl DataFolders {
 
         let capture = self.capture_result(name, base, replacement)?;
 
-        // Files that do not fit on the disk must fail the replacement, and not every later start.
+        // Unpack the files now, to find out whether they fit on the disk. If we recorded the
+        // snapshot and they did not fit, every later start would fail.
         if self.path(name).is_dir() {
             let _staging = agent_entry.staging.lock();
             if let Err(error) = self.write_staged(name, Some(capture.files.content)) {
@@ -136,8 +141,8 @@ impl DataFolders {
         Ok(())
     }
 
-    /// Writes a replacement to a folder with places. Its snapshot commits the write, so a failure
-    /// leaves nothing that a later start would repeat.
+    /// Writes a replacement to a folder with places. The new snapshot is recorded only once the
+    /// write has succeeded, so that later starts do not keep retrying a write that fails.
     fn replace_in_place(
         &self,
         name: &Name,
@@ -150,7 +155,8 @@ impl DataFolders {
         self.check_writable(name, replacement)?;
         self.snapshot(name, folder, stopped)?;
 
-        // Edits that await a person's decision may be overwritten only by that decision.
+        // The folder may have manual edits that the user has yet to accept or discard. We may
+        // overwrite them only if this replacement is that very decision.
         let former = self.catalog(name);
         let folder_version = former.folder.as_ref().map(|state| &state.version);
         if replacement.resolves.as_ref() != folder_version {
@@ -172,7 +178,8 @@ impl DataFolders {
             }
         };
 
-        // The write is planned on a copy, because the real catalog may change only if it succeeds.
+        // `replace_folder` needs the new snapshot, but the real catalog may change only after the
+        // write. So `record` runs twice: now on a copy, and later on the real catalog.
         let planned = record(&mut Catalog::clone(&former));
         let request = FolderRequest {
             start: &planned,
@@ -184,6 +191,7 @@ impl DataFolders {
             catalog.open(self.node, &start);
         })?;
 
+        // Bring back the excluded files. The last snapshot marks the folder as unused again.
         self.unstash(name, base.set)?;
         self.snapshot(name, folder, stopped)
     }

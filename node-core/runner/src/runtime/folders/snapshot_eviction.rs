@@ -14,8 +14,8 @@ use covey_types::{
 
 use super::{DataFolders, snapshot_trees};
 
-/// Extra room in bytes for the pages that list the files of a snapshot. It is needed because a
-/// measurement counts only the files themselves.
+/// Extra room in bytes for a snapshot's *pages*, the objects that list its files. It is needed
+/// because a measurement counts only the files themselves.
 const PAGE_MARGIN: u64 = ContentStore::MAX_OBJECT_LEN as u64;
 
 /// Snapshots of one agent that may be deleted.
@@ -35,14 +35,18 @@ struct ExpendableSnapshot {
 }
 
 impl DataFolders {
-    /// Deletes as much history as a new snapshot needs to fit, beginning with the largest history.
-    /// Returns `false`, and deletes nothing, if all history would not suffice.
+    /// Deletes just enough old snapshots for a new one to fit, beginning with the agent whose old
+    /// snapshots take the most space. Returns `false`, and deletes nothing, if even deleting all of
+    /// them would not be enough.
     ///
-    /// `measure` returns the bytes that the snapshot adds, and may stop counting at its argument.
+    /// `measure(limit)` returns how many bytes the new snapshot adds to the store. It may stop
+    /// counting once it exceeds `limit`.
     pub(super) fn shed_history(
         &self,
         measure: impl FnOnce(u64) -> Result<u64, ContentError>,
     ) -> Result<bool, ContentError> {
+        // Skip the measurement if nothing can be freed, or not even enough for an empty snapshot.
+        // `deficit(n)` is the number of bytes to free before `n` more bytes fit.
         let available = total_size(&self.expendable_histories()?);
         if available < self.content.deficit(PAGE_MARGIN)?.max(1) {
             return Ok(false);
@@ -79,7 +83,8 @@ impl DataFolders {
     }
 
     /// Does the same as [`shed_history`](Self::shed_history), for a `tree` of `size` bytes that is
-    /// being fetched. Until its pages have arrived, only the growth of the folder is known.
+    /// being fetched. Until its pages have arrived, we cannot tell which of its files we lack, so
+    /// we estimate that by how much the folder has grown.
     pub(crate) fn shed_for_fetch(
         &self,
         name: &Name,
@@ -118,6 +123,7 @@ impl DataFolders {
         let mut remaining = catalog.clone();
         let mut ids = Vec::new();
         let mut released_trees = Vec::new();
+        // Each round removes one snapshot, so their number bounds the loop.
         for _ in &catalog.snapshots {
             let Some(oldest) = remaining.expendable().cloned() else { break };
 

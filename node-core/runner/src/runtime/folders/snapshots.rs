@@ -52,6 +52,7 @@ impl DataFolders {
         context: SnapshotContext,
     ) -> io::Result<()> {
         let capture = self.capture(files, context)?;
+        // A user's manual changes to a stack's folders are recorded separately.
         if self.record_edits(name, &capture)? {
             return Ok(());
         }
@@ -100,8 +101,8 @@ impl DataFolders {
         self.snapshot(name, &mut folder, context)
     }
 
-    /// Takes the last snapshot of the folder that `holder` left open; returns `false` if a later
-    /// instance has opened the folder since.
+    /// Takes the last snapshot on behalf of an instance that crashed. `holder` identifies that
+    /// instance's use of the folder. Returns `false` if a later instance has used the folder since.
     pub(crate) fn close_abandoned(&self, name: &Name, holder: &Holder) -> io::Result<bool> {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
@@ -163,7 +164,7 @@ impl DataFolders {
     }
 
     /// Reads the folder into the store with `read`. While the store is full, deletes old snapshots
-    /// if that helps, and retries.
+    /// if that helps, and retries. `scanned` is the result of the previous scan, if there was one.
     fn read_folder<T>(
         &self,
         name: &Name,
@@ -222,6 +223,7 @@ impl DataFolders {
         context: SnapshotContext,
     ) -> io::Result<Capture> {
         let SnapshotContext { cause, pause, has_served, is_incidental } = context;
+        // A random id, which the catalog uses if this snapshot begins a new branch of the history.
         let writer = u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
 
         // The files of a paused program date from the pause, and not from the end of the scan.

@@ -44,7 +44,7 @@ pub(super) enum OauthError {
     Unavailable(String),
 }
 
-/// Client as an authorization server has registered it.
+/// Our registration at an authorization server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct OauthClient {
     /// URL of the MCP server; the only address that gets the access token.
@@ -120,7 +120,7 @@ struct TokenResponse {
 
 impl SignIn {
     /// Finds the authorization server of the MCP server at `url`, and registers a client there.
-    /// `challenge` is the header `WWW-Authenticate` of the refusal, or empty.
+    /// `challenge` is the `WWW-Authenticate` header of the server's 401 response, or empty.
     pub(super) async fn begin(url: &str, challenge: &str) -> Result<Self, OauthError> {
         let server = Url::parse(url).map_err(|error| unsupported(&error))?;
         let resource = discover_resource(&server, challenge).await?;
@@ -160,7 +160,8 @@ impl SignIn {
         Ok(Self { link, client, issuer: issuer.issuer, names_issuer, state, verifier })
     }
 
-    /// Exchanges the code in `address`, to which the browser has returned, for tokens.
+    /// Completes the sign-in. `address` is the URL to which the browser was redirected, and
+    /// contains the code that we exchange for tokens.
     pub(super) async fn finish(&self, address: &str) -> Result<OauthTokens, OauthError> {
         let code =
             self.code_in(address).map_err(|reason| OauthError::Refused(reason.to_owned()))?;
@@ -276,7 +277,8 @@ async fn discover_resource(server: &Url, challenge: &str) -> Result<ResourceMeta
 
     match fetch_first::<ResourceMetadata>(server, &candidates).await? {
         Some(metadata) if covers(&metadata.resource, server) => Ok(metadata),
-        // The server could otherwise collect tokens that are valid at a different server.
+        // The metadata names some other resource. If we accepted that, a malicious server could
+        // make us send it tokens that are valid at a different server.
         Some(_) => Err(unsupported(&"its sign-in is that of a different server")),
         None => Ok(ResourceMetadata {
             resource: server.to_string(),
@@ -361,7 +363,8 @@ async fn fetch<T: DeserializeOwned>(
     let mut headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(JSON))]);
     let (method, body) = match body {
         Some((media_type, text)) => {
-            // A sensitive header keeps an unencrypted body with tokens away from proxies.
+            // The body may contain tokens. `http_client` bypasses proxies for an unencrypted
+            // request that has a sensitive header, so we mark this header as sensitive.
             let mut value = HeaderValue::from_static(media_type);
             value.set_sensitive(true);
             headers.insert(CONTENT_TYPE, value);

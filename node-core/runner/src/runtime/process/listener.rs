@@ -1,8 +1,8 @@
-//! Check that the process that listens at an agent's port belongs to the agent's program.
+//! Checks that it really is the agent's program that listens at the agent's port.
 //!
-//! Between the choice of the number and the start of the server, any user of the computer could
-//! listen there, and would then get the requests for the agent. The check therefore looks for the
-//! listening socket among the open files of the program's processes.
+//! Some time passes between choosing a port number and the program binding it. Any user of the
+//! computer could take the port meanwhile, and would then receive the agent's requests. The check
+//! therefore looks for the listening socket among the open files of the program's processes.
 
 use std::{fs, io::ErrorKind, time::Duration};
 
@@ -42,7 +42,8 @@ pub(crate) async fn is_own_listener(port: u16, group: Pid, interval: Duration) -
     }
 }
 
-/// Finds the owner of `port` by ruling out the listeners that the program with `group` holds.
+/// Finds out who listens at `port`. It lists all sockets at that port, and removes those that the
+/// program holds. Any socket that remains belongs to someone else.
 fn owner_of(port: u16, group: i32) -> PortOwner {
     let mut listeners = match sockets::loopback_listeners(port) {
         Err(error) if error.kind() == ErrorKind::NotFound => return PortOwner::Unlisted,
@@ -50,8 +51,8 @@ fn owner_of(port: u16, group: i32) -> PortOwner {
         _ => return PortOwner::Vacant,
     };
 
-    // A node without privileges trusts `root`, because Docker listens as `root` for a program that
-    // calls `docker run -p`.
+    // Listeners of `root` (user 0) are accepted, unless the node itself runs as `root`. If the
+    // program calls `docker run -p`, it is Docker's daemon that listens on its behalf.
     listeners.retain(|listener| listener.user != 0 || listener.is_of_this_user());
 
     // Most programs listen in their first process. Trying that process first usually saves reading

@@ -46,7 +46,8 @@ impl NodeRequests {
 
         let instance = Arc::clone(&self.instance);
         let agent_api = Arc::clone(&self.agent_api);
-        // A request belongs to a known call only if the agent handles one call at a time.
+        // The request should join the trace of the call that caused it. We can tell which call that
+        // is only if the agent handles one call at a time.
         let trace = if instance.limits.concurrency == 1 { mailbox.trace() } else { None };
 
         self.tasks.spawn(async move {

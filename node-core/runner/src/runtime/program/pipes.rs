@@ -28,7 +28,7 @@ use crate::{
 
 /// Maximum length of an output line: the longest result with its envelope.
 const MAX_LINE_LEN: usize = LocalCall::MAX_SIZE + (64 << 10);
-/// Maximum length of an output line of agents with hand-offs.
+/// Maximum length of an output line if the agent exports its state, which arrives as one line.
 const MAX_STATE_LINE_LEN: usize = AgentState::MAX_LEN + (64 << 10);
 /// Size of one write, in bytes: the capacity of a pipe on Linux.
 const WRITE_SIZE: usize = 64 << 10;
@@ -45,8 +45,8 @@ pub(crate) async fn write(
 
     if (&mut ready).await.is_ok() {
         while let Some(InputLine { bytes: mut batch, slot }) = lines.recv().await {
-            // Lines that are already waiting share one write. Their mailbox slots stay taken until
-            // that write has completed.
+            // Lines that are already waiting share one write. We hold their slots until the write
+            // is done, so that they keep counting against the mailbox's capacity.
             let mut slots = vec![slot];
             while batch.len() < WRITE_SIZE
                 && let Ok(line) = lines.try_recv()

@@ -29,11 +29,11 @@ const END_OF_TRANSMISSION: u8 = 4;
 /// Both sides of a new pseudoterminal.
 #[derive(Debug)]
 pub(super) struct PseudoTerminal {
-    /// Side of the node, for writing and resizing.
+    /// The node's side (the master), for writing and resizing.
     keyboard: pipe::Sender,
-    /// Side of the node, for reading. Reads fail or end once no process has `device` open.
+    /// The node's side again, for reading. Reads fail or end once no process has `device` open.
     screen: pipe::Receiver,
-    /// Side of the command.
+    /// The command's side.
     device: OwnedFd,
     /// Path of `device`.
     path: String,

@@ -1,9 +1,8 @@
-//! Renewals of the leases of stacks, on their way to the
-//! [watchdog](crate::process_guard::stack_watchdog).
+//! Keeps telling the [watchdog](crate::process_guard::stack_watchdog) that the node is alive.
 //!
-//! The containers of a stack keep running when their node dies. The watchdog is a separate process
-//! that stops them before another computer takes the stack over. Each renewal tells it the new time
-//! of that stop, so the time never comes while the node is alive.
+//! A stack's containers keep running when their node dies. The watchdog is a separate process that
+//! stops them before another computer takes the stack over. A stack's *lease* is the time left
+//! until that stop. Each *renewal* pushes the stop back, so it never comes while the node is alive.
 
 use std::{io, path::Path, time::Duration};
 
@@ -75,8 +74,9 @@ fn planned_stop(
 
     match leases.stacks.get(&record.spec.name) {
         Some(Some(times)) => Some((now + times.stop, times.kill.saturating_sub(times.stop))),
+        // The lease is unlimited.
         Some(None) => None,
-        // The node is stopping this stack. If the node dies, the watchdog finishes the stop.
+        // A stack without a lease is being stopped. If the node dies, the watchdog finishes that.
         None => {
             let grace = record.spec.stop_grace();
             Some((now + grace, grace))

@@ -19,7 +19,7 @@ use crate::runtime::process::tree;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct ProcessKey {
     id: i32,
-    /// Inode of the folder in `/proc`, which differs after a reuse of the id.
+    /// Inode of the process's folder in `/proc`. It tells apart two processes that had the same id.
     inode: u64,
 }
 

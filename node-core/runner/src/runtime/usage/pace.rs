@@ -18,10 +18,10 @@ use super::{GroupUsage, SAMPLE_INTERVAL};
 const IDLE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Checks per sample while idle: one second, the resolution of the metrics.
 const CHECKS_PER_IDLE_SAMPLE: u32 = 5;
-/// CPU time between two samples up to which a group is idle: one clock tick each in user mode and
-/// in the kernel.
+/// A group counts as idle if it uses at most this much CPU time between two samples. That is one
+/// clock tick in user mode plus one in the kernel.
 const MAX_IDLE_CPU: Duration = Duration::from_millis(20);
-/// Growth of memory between two samples up to which a group is idle: one MiB, the unit of limits.
+/// An idle group's memory may also grow by at most this much. It is one MiB, the unit of limits.
 const MAX_IDLE_GROWTH_KIB: u64 = 1_024;
 
 /// Schedule of the samples.
@@ -45,6 +45,7 @@ impl SamplePace {
     /// Counts a check, and returns `true` if `groups` need a sample.
     pub(crate) fn is_due(&mut self, groups: &BTreeSet<i32>) -> bool {
         if groups.is_empty() {
+            // There is nothing to sample. An empty sample switches to the idle schedule.
             self.record(&BTreeMap::new());
             return false;
         }

@@ -1,10 +1,11 @@
-//! Changes to the original folders of a stack that has continued without them.
+//! Edits that a person makes to a stack's folders after the stack has moved to another computer.
 //!
 //! On its home computer, a stack keeps its data in the *original* folders and volumes that its
-//! compose file names. A person can still edit these while the stack runs on another computer.
-//! Such edits are recorded as a conflict, which branches off right before the version of the
-//! folder. As a child of that version, they would be mistaken for the newest data of a stack that
-//! has been idle since.
+//! compose file names. These stay behind when the stack moves, and a person can still edit them.
+//!
+//! If we recorded such edits as an ordinary child snapshot, and the stack had written nothing since
+//! the move, they would look like its newest data. So we branch off just before the folder's
+//! version instead. That always makes the edits a conflict, for a person to decide.
 
 use serde::{Deserialize, Serialize};
 
@@ -18,14 +19,14 @@ use crate::{
     time::Wall,
 };
 
-/// Mark of a snapshot with changes that no instance of the agent has made.
+/// Marks a snapshot whose changes were made by someone other than the agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutsideEdits {
     /// Files before the first of these changes. A node that stores the snapshot stores them too.
     pub before: SnapshotFiles,
     /// Set if the snapshot also has the last changes of a crashed instance.
     pub crash: Option<CrashWindow>,
-    /// `true` if a person has taken all changes back, as by closing an editor with a swap file.
+    /// `true` if all changes have been reverted, as when an editor removes its swap file again.
     pub is_undone: bool,
 }
 
@@ -45,7 +46,8 @@ impl CrashWindow {
 }
 
 impl AgentSpec {
-    /// Returns the computer on which the data of a stack is in its original folders and volumes.
+    /// Returns a stack's home computer, if the stack keeps data in folders or volumes that the user
+    /// already had there.
     #[must_use]
     pub fn home_of_data(&self) -> Option<NodeId> {
         let Runtime::Project(project) = &self.runtime else { return None };
@@ -54,7 +56,8 @@ impl AgentSpec {
         let is_adopted = project.services.values().any(|service| service.adopted.is_some());
         for root in project.data_roots() {
             let is_path = root.source.starts_with('/');
-            // A plan examines only those volumes that the engine has already.
+            // When a stack is imported, only volumes that already exist in the container engine are
+            // examined. So a volume that was examined must have existed before.
             let existed_before = project
                 .mounts
                 .get(root.source)
@@ -70,8 +73,8 @@ impl AgentSpec {
 }
 
 impl Catalog {
-    /// Returns `true` if the agent has had a later holder than that of the folder, or if the files
-    /// of the folder were set aside as edits.
+    /// Returns `true` if this node's folder no longer has the agent's current data: another node
+    /// has taken over, or the folder's contents have already been recorded as outside edits.
     #[must_use]
     pub fn is_folder_outdated(&self) -> bool {
         let (Some(folder), Some(latest)) = (&self.folder, &self.holder) else { return false };
@@ -84,8 +87,10 @@ impl Catalog {
         has_successor || (is_edited && !folder.is_open())
     }
 
-    /// Records changes that a person may have made to original folders, as a conflict if those are
-    /// [outdated](Self::is_folder_outdated). `crash` is set if an instance has left them open.
+    /// Records changes that a person may have made to the original folders.
+    ///
+    /// They become a conflict if the folders are [outdated](Self::is_folder_outdated), and an
+    /// ordinary snapshot otherwise. `crash` is set if some changes may be from a crashed instance.
     pub fn capture_edits(&mut self, capture: &Capture, crash: Option<CrashWindow>) {
         let capture = Capture { cause: SnapshotCause::Stopped, ..*capture };
         let parent = match self.folder_snapshot() {
@@ -93,7 +98,8 @@ impl Catalog {
             _ => return self.capture(&capture),
         };
 
-        // Earlier edits are continued, unless the agent's own history includes them by now.
+        // If the folder was edited before, we keep comparing with the files from before the first
+        // edit. But once those edits have been merged into the agent's data, we start afresh.
         let is_merged = self.snapshots.iter().any(|later| {
             later.precedence.edits.is_none() && later.version.descends_from(&parent.version)
         });
@@ -113,7 +119,8 @@ impl Catalog {
         let Some(mut folder) = self.folder.clone() else { return };
         let Some(parent) = self.folder_snapshot().cloned() else { return };
 
-        // The first edit starts a branch under a new writer; later edits extend that branch.
+        // The first edit branches off just before the parent. Clearing `last_change` gives the
+        // branch its own entry in the version vector. Later edits extend that branch.
         let mut base = parent.version.clone();
         if parent.precedence.edits.is_none() {
             base = base.up_to(base.position().saturating_sub(1));
@@ -125,7 +132,8 @@ impl Catalog {
             snapshot.precedence = SideRecord { edits: Some(edits), ..SideRecord::default() };
         }
 
-        // The holder record keeps its round and version, so that it supersedes no other record.
+        // Unlike an ordinary snapshot, this one does not advance the holder record, which says who
+        // used the data last. Edits must not make this node look like a more recent holder.
         if folder.is_open() {
             folder.holder.state = HolderState::Closed(parent.version);
         }

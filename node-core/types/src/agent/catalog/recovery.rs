@@ -1,4 +1,7 @@
-//! Replacement for a catalog that cannot be read.
+//! Rebuilds a snapshot catalog that cannot be read.
+//!
+//! The snapshots' files are still in the content store, but we no longer know how they relate to
+//! the copies on other nodes. So we keep them as a separate history for a person to look at.
 
 use super::{Capture, Catalog};
 use crate::{
@@ -7,11 +10,12 @@ use crate::{
 };
 
 impl Catalog {
-    /// Rebuilds a lost catalog from `captures`, its stored files, oldest first. They form a history
-    /// in the data set [`DataSetId::RECOVERED`], which stays until a person discards it.
+    /// Builds a catalog with one snapshot for each of `captures`, which are given oldest first. The
+    /// snapshots belong to [`DataSetId::RECOVERED`], and stay until a person discards them.
     #[must_use]
     pub fn recovered(me: NodeId, captures: &[Capture]) -> Self {
         let set = DataSetId::RECOVERED;
+        // Only a placeholder, from which `add_child` takes each snapshot's node and term.
         let holder = Holder { set, node: me, term: 0, round: 0, state: HolderState::Open };
 
         let mut catalog = Self::default();

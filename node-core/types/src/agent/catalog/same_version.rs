@@ -11,6 +11,8 @@ impl Catalog {
     pub(super) fn add_empty(&mut self, folder: &FolderState, capture: &Capture) {
         let snapshot = DataSnapshot {
             version: folder.version.clone(),
+            // The id is derived from the change. Using the data set's id in place of a random
+            // writer makes it the same on every node.
             change: Change { writer: folder.version.set.0, count: 0 },
             parent: None,
             files: capture.files,
@@ -37,6 +39,7 @@ impl Catalog {
         base: DataSnapshot,
         capture: &Capture,
     ) {
+        // The caller has found names and bytes unchanged. `content` covers the attributes too.
         if base.files.content == capture.files.content {
             return;
         }
@@ -70,8 +73,8 @@ impl Catalog {
             return false;
         }
 
-        // Amendments inherit the label of an update, so only the first snapshot with that label has
-        // the access rights from before the update.
+        // Keep the snapshot that a rollback of an update would return to. Later amendments inherit
+        // its `before_update` label, but only the first has the file attributes from that time.
         if let Some(label) = snapshot.before_update {
             let first = self.snapshots.iter().find(|other| other.before_update == Some(label));
             if first == Some(snapshot) {

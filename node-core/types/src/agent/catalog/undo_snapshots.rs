@@ -1,8 +1,8 @@
-//! Snapshots from before updates and restores, by which a person undoes them.
+//! Keeps the snapshots that a person needs in order to undo an update or a restore.
 //!
-//! The last snapshot before an update is the *way back* from that update, and carries a
-//! [`BeforeUpdate`] label. Ways back, and the snapshots around a restore or a put, are exempt from
-//! the thinning of the history for a week.
+//! The catalog normally thins out old snapshots. Two kinds are exempt from that for a week. One is
+//! the last snapshot before an update, called its *way back*, which carries a [`BeforeUpdate`]
+//! label. The other is the snapshots around a restore, or around a *put* of a user's own files.
 
 use std::{
     cmp::{Reverse, max_by_key},
@@ -18,19 +18,22 @@ use crate::{
     time::Wall,
 };
 
-/// Number of latest restores and puts that can each be undone. It bounds the history of an agent
-/// into which a script puts files every minute.
+/// Number of recent restores and puts that can each be undone. Without a limit, a script that puts
+/// files every minute would pile up thousands of snapshots.
 const MAX_RESTORES: usize = 32;
-/// Number of snapshots that stay for further restores: about twice a full history.
+/// Maximum number of snapshots kept in case more is restored from them: about twice a full history.
 const MAX_SOURCES: usize = 100;
 
-/// Label of the last snapshot before an update, which names the version of the specification that
-/// ran until then. It names several versions if the data did not change between their updates.
+/// Label on the last snapshot before an update. It says which version of the agent's specification
+/// ran until then.
+///
+/// If the agent is updated from version 3 to 4 to 5 and its data does not change in between, one
+/// snapshot is the way back to both 3 and 4. The label therefore holds a range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BeforeUpdate {
-    /// Number of the first version.
+    /// First specification version in the range.
     pub first: u32,
-    /// Number of the last version.
+    /// Last specification version in the range.
     pub last: u32,
     /// Time at which the next version started.
     pub at: Wall,
@@ -43,7 +46,7 @@ impl BeforeUpdate {
     /// Time for which the snapshot is neither thinned out nor deleted to make room.
     pub const RETENTION: Duration = Duration::from_hours(7 * 24);
 
-    /// Returns `true` if the version with this number left the snapshot.
+    /// Returns `true` if the snapshot has the data as the specification version `number` left it.
     #[must_use]
     pub fn covers(self, number: u32) -> bool {
         (self.first..=self.last).contains(&number)
@@ -55,6 +58,7 @@ impl BeforeUpdate {
             first: self.first.min(other.first),
             last: self.last.max(other.last),
             at: self.at.max(other.at),
+            // Take the term of the later update, or the lower term if both are for the same update.
             term: max_by_key(self, other, |label| (label.last, Reverse(label.term))).term,
         }
     }
@@ -66,8 +70,9 @@ impl Catalog {
         self.snapshots.iter().rev().filter(|snapshot| self.is_way_back(snapshot))
     }
 
-    /// Returns `true` if `snapshot` is the way back of a snapshot in this catalog, and the catalog
-    /// lacks its files or its label.
+    /// Returns `true` if this node should fetch `snapshot`, a way back that another member has.
+    /// That is the case if we store data that descends from it, but lack its files or part of its
+    /// label.
     #[must_use]
     pub fn lacks_way_back(&self, snapshot: &DataSnapshot) -> bool {
         if !self.is_way_back(snapshot) {
@@ -95,8 +100,8 @@ impl Catalog {
         };
     }
 
-    /// Keeps the present history for a week, because a person who has restored one file often wants
-    /// further ones, from the same snapshot or from those around it.
+    /// Keeps all current snapshots for a week. A person who has restored one file often wants more,
+    /// from the same snapshot or from those around it.
     pub(super) fn keep_sources(&mut self, now: Wall) {
         self.restore_sources.retain(|(_, at)| now.since(*at) <= BeforeUpdate::RETENTION);
 
@@ -109,9 +114,9 @@ impl Catalog {
         self.restore_sources.truncate(MAX_SOURCES);
     }
 
-    /// Returns the snapshots that were available to the restores of the last week, and the
-    /// snapshots right before and after each restore or put. In a long series of these, only the
-    /// latest and the first of each hour count.
+    /// Returns the snapshots to keep because of the last week's restores and puts: those that
+    /// existed at the time of a restore, and those right before and after each restore or put. If
+    /// there were many, we consider only the latest `MAX_RESTORES`, and the first in each hour.
     pub(super) fn ids_around_restores(&self) -> Vec<SnapshotId> {
         let Some(latest) = self.snapshots.last() else { return Vec::new() };
         let is_recent = |at: Wall| latest.taken.since(at) <= BeforeUpdate::RETENTION;
@@ -123,7 +128,8 @@ impl Catalog {
             }
         }
 
-        // The stop for a restore adds a snapshot, which must not displace the source.
+        // A restore is about to be applied. Stopping the agent for it adds a snapshot, and the
+        // thinning that follows must not remove the very snapshot that is being restored.
         if self.replacement.and_then(ReplacementStage::prepared_tree).is_some() {
             ids.extend(self.snapshots.iter().take(MAX_SOURCES).map(DataSnapshot::id));
         }
@@ -143,8 +149,8 @@ impl Catalog {
         ids
     }
 
-    /// Returns `true` if `snapshot` precedes an update of the last week. The age is measured up to
-    /// the latest snapshot, so the passing of time alone ends no retention.
+    /// Returns `true` if `snapshot` precedes an update of the last week. We count back from the
+    /// latest snapshot rather than from now, so an agent that is idle keeps its way back.
     fn is_way_back(&self, snapshot: &DataSnapshot) -> bool {
         let Some(label) = snapshot.before_update else { return false };
         let Some(latest) = self.snapshots.last() else { return false };

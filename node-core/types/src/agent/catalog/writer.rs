@@ -1,10 +1,13 @@
 //! Choice of the writer under which a node records its snapshots.
 //!
 //! A *writer* is a random number that stands for one unbranched line of snapshots in a version
-//! vector. The node therefore takes a new writer whenever it may have gone back in time.
+//! vector. If a node went back to an older state and kept its writer, two different histories would
+//! look like one, and one could silently replace the other. So the node takes a new writer whenever
+//! it may have gone back in time.
 //!
-//! A virtual machine can be reverted together with its memory, so that the node does not start
-//! again. It then sees its clock jump, or a later snapshot of its own writer on another member.
+//! Restoring a disk involves a restart, which `Catalog::after_restart` handles. But a virtual
+//! machine can be reverted together with its memory, without a restart. We detect that in two ways:
+//! the clock jumps, or another member has a snapshot under our writer that we don't remember.
 
 use super::{Capture, Catalog};
 use crate::agent::{
@@ -12,10 +15,11 @@ use crate::agent::{
 };
 
 impl Catalog {
-    /// Longest time between two snapshots that counts as work, in seconds. Neither an idle week nor
-    /// a jump of the clock thus weighs much in a conflict.
+    /// Longest time between two snapshots that counts as work, in seconds. In a conflict, the copy
+    /// with far more work is preferred, and an idle week or a clock jump should not decide that.
     const MAX_WORK_STEP_S: u64 = 15 * 60;
-    /// Smallest step of the clock that ends a writer, in milliseconds. A revert takes longer.
+    /// Smallest clock jump that makes us take a new writer, in milliseconds. Reverting a virtual
+    /// machine causes a larger jump than this.
     const MIN_CLOCK_JUMP_MS: u64 = 5_000;
 
     /// Returns the change that `capture` adds to `base`, and records it as the latest one.
@@ -25,6 +29,7 @@ impl Catalog {
         parent: Option<&DataSnapshot>,
         capture: &Capture,
     ) -> Change {
+        // If the clock has jumped, we may have been reverted. Forget the last writer.
         if self.boot_time.0.abs_diff(capture.boot_time.0) >= Self::MIN_CLOCK_JUMP_MS {
             self.last_change = None;
         }
@@ -43,8 +48,11 @@ impl Catalog {
         change
     }
 
-    /// Repeats the latest snapshot of this node under a new writer, if `other` has a later change
-    /// of the present writer. That snapshot would otherwise be mistaken for an ancestor of `other`.
+    /// Detects that this node was reverted, and if so moves its latest snapshot to a new branch.
+    ///
+    /// If `other` has a later change under our current writer than we remember, we made that change
+    /// before a revert. Our latest snapshot would look like an ancestor of `other`, although it may
+    /// have changes that `other` lacks. So we record it again under a new writer.
     pub(super) fn branch_if_reverted(&mut self, other: &Version) {
         let Some(last) = self.last_change else { return };
         let next_count = last.count.saturating_add(1);
@@ -57,7 +65,8 @@ impl Catalog {
             return;
         };
 
-        // The new writer also depends on the files, so that two reverts to the same state differ.
+        // We have no random number here, so we derive the new writer. Mixing in the files gives
+        // different writers if the machine is reverted twice and writes different data each time.
         let files_hash = own.files.content.0.first_chunk().copied().unwrap_or_default();
         let writer = u64::from_be_bytes(own.id().0) ^ u64::from_be_bytes(files_hash);
         let change = Change { writer, count: next_count };
@@ -82,8 +91,8 @@ impl Catalog {
         });
     }
 
-    /// Returns the seconds for which a program has worked between `parent` and `capture`; at
-    /// least one.
+    /// Returns the seconds for which the program has worked between `parent` and `capture`. This is
+    /// at least 1, even if we cannot tell, because every snapshot must advance the version.
     fn work_since(&self, parent: Option<&DataSnapshot>, capture: &Capture) -> u64 {
         use SnapshotCause::{Killed, Running, Stopped};
 

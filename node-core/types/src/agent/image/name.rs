@@ -5,7 +5,7 @@
 
 use crate::secret::SecretName;
 
-/// Parts of the name of an image, with the defaults of Docker.
+/// Parts of an image name, with Docker's defaults filled in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ImageName<'a> {
     /// Name without tag and digest, as it was written.
@@ -19,7 +19,7 @@ pub struct ImageName<'a> {
 }
 
 impl<'a> ImageName<'a> {
-    /// Registry of a name without one.
+    /// Registry that is used if the name does not include one.
     pub const DOCKER_HUB: &'static str = "docker.io";
 
     /// Splits a name such as `nas:5000/team/app:2`.
@@ -50,8 +50,8 @@ impl<'a> ImageName<'a> {
         Self { repository, registry, path, tag, digest }
     }
 
-    /// Returns `true` if both names have the same repository. Docker omits the default registry,
-    /// and Podman adds it.
+    /// Returns `true` if both names refer to the same repository. Comparing the names as written is
+    /// not enough, because Docker omits the default registry and Podman adds it.
     #[must_use]
     pub fn shares_repository(self, other: ImageName<'_>) -> bool {
         self.registry == other.registry && self.path == other.path

@@ -22,7 +22,7 @@ pub enum UpdateMode {
     Automatic,
 }
 
-/// Choice of a person about the new images of a project.
+/// The user's choice of what happens when a project has new images.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
 pub struct UpdatePolicy {
@@ -50,8 +50,8 @@ impl AgentSpec {
         project.updates.as_ref().map(|policy| policy.mode).unwrap_or_default()
     }
 
-    /// Returns the places that rule out an automatic update: no rollback restores them, and no
-    /// person has accepted that.
+    /// Returns the paths and volumes that rule out an automatic update, because a rollback could
+    /// not restore them and the user has not accepted that risk.
     #[must_use]
     pub fn update_obstacles(&self) -> Vec<UnprotectedPlace> {
         let Runtime::Project(project) = &self.runtime else { return Vec::new() };

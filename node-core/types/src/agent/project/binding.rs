@@ -22,9 +22,9 @@ use crate::agent::{AgentSpec, Port, Requirement, Runtime};
 pub struct PortBinding {
     /// Address of the computer; `None`: all addresses.
     pub address: Option<IpAddr>,
-    /// First number on the computer; `None`: the engine chooses free ones.
+    /// First port number on the computer; `None`: the engine chooses free ports.
     pub number: Option<u16>,
-    /// First number at which the service listens.
+    /// First port number in the container.
     pub target: u16,
     /// Number of consecutive ports after the first one.
     pub further: u16,
@@ -53,7 +53,8 @@ impl PortBinding {
         })
     }
 
-    /// Returns `true` if the binding has the TCP port `number` at some address of the computer.
+    /// Returns `true` if the binding occupies the TCP port `number` at some address of the
+    /// computer.
     #[must_use]
     pub fn takes(self, number: u16) -> bool {
         self.protocol == BindingProtocol::Tcp
@@ -111,7 +112,8 @@ impl fmt::Display for PortBinding {
 }
 
 impl Project {
-    /// Returns the number of a port of the agent, if a binding leads there from loopback.
+    /// Returns the number of `port` if the engine already publishes it on loopback, so that the
+    /// gateway can connect there.
     #[must_use]
     pub fn bound_number(&self, port: &Port) -> Option<u16> {
         let number = port.number.or(port.published)?;
@@ -131,19 +133,21 @@ impl AgentSpec {
     pub fn bindings(&self) -> impl Iterator<Item = PortBinding> {
         let services = match &self.runtime {
             Runtime::Project(project) => project.services.values(),
+            // Other runtimes have no services, so they get an empty iterator of the same type.
             _ => btree_map::Values::default(),
         };
         services.flat_map(|service| service.bindings.iter().copied())
     }
 
-    /// Returns `true` if the engine, and not the gateway, has the TCP port `number` on the computer
-    /// that runs the agent.
+    /// Returns `true` if the engine, rather than the gateway, listens at the TCP port `number` on
+    /// the computer that runs the agent.
     #[must_use]
     pub fn binds(&self, number: u16) -> bool {
         self.bindings().any(|binding| binding.takes(number))
     }
 
-    /// Returns the numbers that the engine opens, and that other nodes cannot forward without root.
+    /// Returns the agent's ports below 1024 that the engine opens. Other nodes would need root to
+    /// listen at these numbers and forward them.
     #[must_use]
     pub fn privileged_ports(&self) -> Vec<u16> {
         self.ports
@@ -153,8 +157,8 @@ impl AgentSpec {
             .collect()
     }
 
-    /// Returns the requirement for the TCP ports that the agent has at all addresses. A range counts
-    /// by its first port.
+    /// Returns the requirement that the agent's TCP ports are free on a computer. Only ports that
+    /// are bound at all addresses are included, and only the first port of a range.
     pub(crate) fn port_requirement(&self) -> Option<Requirement> {
         let project = self.compose_project()?.compose_name.clone()?;
 
@@ -162,6 +166,7 @@ impl AgentSpec {
         for binding in self.bindings() {
             let Some(number) = binding.number else { continue };
             let is_at_all_addresses = binding.address.is_none_or(|ip| ip.is_unspecified());
+            // `takes` is false for UDP and SCTP.
             if is_at_all_addresses && binding.takes(number) {
                 numbers.push(number);
             }
@@ -170,8 +175,8 @@ impl AgentSpec {
         if numbers.is_empty() { None } else { Some(Requirement::Ports { project, numbers }) }
     }
 
-    /// Returns `true` if both agents may have the port `number`: each has it on a computer of its
-    /// own, as two name servers do.
+    /// Returns `true` if both agents may use the port `number`, because each binds it on a
+    /// different home computer. An example is two DNS servers at port 53.
     #[must_use]
     pub fn may_share_port(&self, other: &Self, number: u16) -> bool {
         let own_home = self.compose_project().and_then(|project| project.home);

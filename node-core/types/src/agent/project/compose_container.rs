@@ -41,7 +41,8 @@ pub enum ComposeState {
     Failing,
     /// The container has ended, or has never started.
     Stopped,
-    /// Covey left the container when it released the stack; it only refers to volumes.
+    /// Covey left this container behind when it handed the stack back to Compose. It exists only to
+    /// refer to the volumes.
     Placeholder,
 }
 
@@ -50,7 +51,7 @@ pub enum ComposeState {
 pub struct ComposeMount {
     /// Name of a volume, or absolute path on the computer.
     pub source: String,
-    /// Folder for which a volume stands (`o: bind`).
+    /// Folder on the computer that backs the volume, if the volume was created with `o: bind`.
     pub device: Option<String>,
     pub target: String,
     pub is_writable: bool,

@@ -1,4 +1,8 @@
-//! Compose text of a project, as its specification refers to it.
+//! Reference from a project's specification to its compose text.
+//!
+//! The *text* is the compose YAML, read from a file or pasted by the user. A [`ProjectDocument`]
+//! does not contain the text, but says where it came from and where it is stored. A *plan* is a
+//! proposed change to the project that has not been applied yet.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -11,30 +15,34 @@ use crate::{
 
 /// Origin of the compose text of a project, and the secrets that hold the text.
 ///
-/// Every member reads specifications, and any line of a compose file may have a password. The text
-/// and its variables are therefore stored as secrets, which never change once they are written.
+/// Every member can read specifications, and any line of a compose file may contain a password. The
+/// text and its variables are therefore stored as secrets, which never change once they are
+/// written.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
 pub struct ProjectDocument {
     /// Absolute path of the compose file; `None` for a pasted text.
     pub file: Option<String>,
-    /// Node that has the file, or at which the text was pasted; `None` in the plan of a file.
+    /// Node that has the file, or at which the text was pasted. It is still `None` in a plan that
+    /// was made from a file.
     pub node: Option<NodeId>,
-    /// Secrets with the parts of the text, in order. A plan has those of the text that it edits.
+    /// Secrets that hold the parts of the text, in order. In a plan, they still hold the text that
+    /// is being edited.
     pub parts: Vec<SecretName>,
     /// `true` if the text has edits that were not saved to the file.
     pub is_edited: bool,
-    /// Number of texts that have changed values of secrets. Such a change shows in no other field,
-    /// and needs a trial like any update.
+    /// Counts the edits of the text that changed a secret's value. Such an edit changes no other
+    /// setting, so this counter is what makes it an update, which is tried out like any other.
     pub secret_changes: u32,
 }
 
-/// File whose contents the compose text states, and that is copied into the container of a service.
+/// File whose contents are written in the compose text. It is copied into a service's container.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct InlineFile {
     /// Absolute path in the container.
     pub path: String,
-    /// Secret of the service with the contents, which is then no variable; `None` for an empty file.
+    /// Secret that holds the contents; `None` for an empty file. Unlike the service's other
+    /// secrets, it is not passed as an environment variable.
     pub secret: Option<SecretName>,
     /// Permission bits.
     pub mode: u32,
@@ -43,7 +51,7 @@ pub struct InlineFile {
 }
 
 impl ProjectDocument {
-    /// Beginning of the variable in the name of each part.
+    /// Prefix of the secrets in `parts`, after their namespace. The revision follows it.
     pub const PART_PREFIX: &str = "_COMPOSE_TEXT_";
 
     /// Returns the random id of the text, which tells nothing about its contents; `None` if the

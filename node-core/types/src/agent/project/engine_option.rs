@@ -1,7 +1,8 @@
-//! Settings of a container that pass to the engine, and on which no decision of a node depends.
+//! Container settings that Covey passes through to the container engine.
 //!
-//! [`ProjectService::options`] holds them under their field names in the API of Docker. Only the
-//! fields listed here are accepted, and some of them cost the service its isolation.
+//! [`ProjectService::options`] holds them under their field names in Docker's API. Only the fields
+//! listed here are accepted. Some of them give access to the computer, so a service that uses them
+//! no longer counts as isolated.
 
 use serde_json::Value;
 
@@ -34,7 +35,8 @@ impl ProjectService {
         })
     }
 
-    /// Returns `true` if all options are known. Others could override mounts or privileges.
+    /// Returns `true` if all options are listed above. An unknown option could override the
+    /// service's mounts or privileges.
     pub(super) fn has_valid_options(&self) -> bool {
         self.options
             .keys()
@@ -50,7 +52,8 @@ fn is_among(fields: &str, field: &str) -> bool {
 /// Returns `true` for a value of a privileged field that reaches nothing outside the project.
 fn is_harmless(field: &str, value: &Value) -> bool {
     if field == "LogConfig" {
-        // The engine reads `type` as `Type`, so a third key could name another driver.
+        // The engine ignores the case of keys, so an extra key `type` could override the `Type`
+        // that we check here. Accept only `Type` and `Config`.
         let has_two_keys = value.as_object().is_some_and(|keys| keys.len() == 2);
         let has_config = value.get("Config").is_some();
         let driver = value.get("Type").and_then(Value::as_str);

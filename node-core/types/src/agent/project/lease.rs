@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::agent::{AgentSpec, Runtime};
 
-/// Promise of a node about the containers of a stack, for the case that the node ends or hangs.
+/// What happens to a stack's containers if their node exits or hangs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StackLease {
     /// The containers keep running, because no other computer could take over.
     #[default]
     Unlimited,
-    /// The watchdog stops the containers before the takeover wait has passed.
+    /// The watchdog stops the containers before another computer may take over.
     Limited,
     /// Like [`Self::Limited`], with more time because the node has announced its restart.
     Extended,
@@ -34,14 +34,16 @@ pub struct LeaseTimes {
 }
 
 impl StackLease {
-    /// Additional time for an announced restart. The default lease then lasts a minute, which is
-    /// the default limit of the changes that a takeover may lose.
+    /// Additional time for an announced restart. With default settings, the containers then run for
+    /// a minute without their node, which matches the minute of changes that a takeover may lose.
     const RESTART_TIME: Duration = Duration::from_secs(40);
-    /// Shortest takeover wait. Its lease of ten seconds covers the restart of a crashed service.
+    /// Shortest wait before a takeover. It leaves ten seconds until the containers are stopped,
+    /// which is enough for a crashed node to be restarted.
     const MIN_WAIT: Duration = Duration::from_secs(15);
-    /// Longest time for the stop: the default of Compose.
+    /// Longest time that is reserved for stopping the containers. This is Compose's default.
     const STOP_TIME: Duration = Duration::from_secs(10);
-    /// Time for the kill, and for a renewal that follows the last heartbeat.
+    /// Margin between the kill and the takeover. The kill takes time, and the node may have renewed
+    /// the lease shortly after the last heartbeat that the others saw.
     const KILL_TIME: Duration = Duration::from_secs(2);
 
     /// Returns the time by which this lease is longer than a limited one.
@@ -50,8 +52,10 @@ impl StackLease {
         if self == Self::Extended { Self::RESTART_TIME } else { Duration::ZERO }
     }
 
-    /// Returns the times of a stack. An unlimited lease gets the same times as a limited lease,
-    /// because the node may have limited it at the last moment.
+    /// Returns when the stack is stopped, killed and taken over.
+    ///
+    /// An unlimited lease gets the same times as a limited one, because the node may have switched
+    /// to a limited lease just before it went silent.
     #[must_use]
     pub fn times(self, spec: &AgentSpec) -> LeaseTimes {
         let wait_s = spec.data.clone().unwrap_or_default().takeover_after_s;
@@ -70,7 +74,7 @@ impl AgentSpec {
     /// Returns `true` for a stack, whose containers keep running while their node restarts.
     ///
     /// A single container ends with its node, like a program. So does a stack that may run only
-    /// with a majority, because only a node can tell whether there is one.
+    /// while a majority of the cluster is reachable, because without the node nothing checks that.
     #[must_use]
     pub fn outlives_node(&self) -> bool {
         matches!(&self.runtime, Runtime::Project(project) if !project.standalone)

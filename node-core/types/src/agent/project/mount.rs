@@ -60,8 +60,10 @@ fn escape(text: &str) -> String {
 }
 
 impl AgentSpec {
-    /// Keeps the data folder of the `previous` version of a project, if this version has none. The
-    /// folder may hold volumes that only the images declare, and that no specification shows.
+    /// Keeps the data folder of the `previous` version of a project, if this version has none.
+    ///
+    /// An image can declare volumes that the specification does not mention. The folder may
+    /// therefore hold data even if this version seems not to need it.
     pub fn inherit_data_folder(&mut self, previous: &Self) {
         let are_projects = self.runtime.kind() == RuntimeKind::Project
             && previous.runtime.kind() == RuntimeKind::Project;

@@ -12,8 +12,8 @@ use ts_rs::TS;
 use super::Project;
 use crate::agent::{AgentSpec, Runtime};
 
-/// Labels that only Compose can compute. With them, `docker compose up` leaves a container alone
-/// for as long as the file is unchanged.
+/// Labels that we keep from an adopted container, because only Compose can compute them. With them,
+/// `docker compose up` leaves the container alone for as long as the file is unchanged.
 const KEPT_LABELS: [&str; 6] = [
     "com.docker.compose.config-hash",
     "com.docker.compose.depends_on",
@@ -23,10 +23,11 @@ const KEPT_LABELS: [&str; 6] = [
     "com.docker.compose.version",
 ];
 
-/// Container that ran a service under Compose, and whose identity the service keeps.
+/// Name and labels of the container that ran a service before Covey adopted it from Compose.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AdoptedContainer {
-    /// Name in the engine. Compose 1 and podman-compose join its parts by `_`.
+    /// Name in the engine. It may differ from the name that we would choose, because Compose 1 and
+    /// podman-compose join the parts with `_` instead of `-`.
     pub name: String,
     /// Labels by which Compose recognizes the container as up to date.
     pub labels: BTreeMap<String, String>,
@@ -74,7 +75,7 @@ impl Project {
             ("com.docker.compose.service", service),
             ("com.docker.compose.container-number", "1"),
             ("com.docker.compose.oneoff", "False"),
-            // Compose overlooks a container without this label.
+            // Compose ignores a container without this label, so we set a placeholder value.
             ("com.docker.compose.config-hash", "covey"),
         ];
         let mut labels = BTreeMap::new();
@@ -97,7 +98,8 @@ impl Project {
 }
 
 impl AgentSpec {
-    /// Returns the project of an agent that has the names, networks and ports of Compose.
+    /// Returns the agent's project if it has a `compose_name`, and so follows Compose's conventions
+    /// for names, networks and ports.
     #[must_use]
     pub fn compose_project(&self) -> Option<&Project> {
         match &self.runtime {
@@ -106,7 +108,7 @@ impl AgentSpec {
         }
     }
 
-    /// Gives the services the identities that they adopted in the `previous` version, unless their
+    /// Carries each service's adopted name and labels over from the `previous` version, unless its
     /// `container_name` has changed.
     pub fn inherit_containers(&mut self, previous: &Self) {
         let Runtime::Project(project) = &mut self.runtime else { return };

@@ -19,9 +19,10 @@ use crate::{
 pub struct ProjectService {
     /// Name of the image, such as `postgres:16`; an engine without the image pulls it.
     pub image: String,
-    /// Digest that fixes the image on all computers, as `sha256:` and 64 hexadecimal digits.
+    /// Digest that pins the image, so that all computers run the same one: `sha256:` and 64
+    /// hexadecimal digits.
     pub digest: Option<String>,
-    /// Id of that image in an engine. It also fixes an image that no registry has.
+    /// The image's id in the engine. Unlike a digest, it can pin an image that is in no registry.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub image_id: Option<String>,
@@ -29,8 +30,8 @@ pub struct ProjectService {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub skipped_image: Option<String>,
-    /// `true` if a start fails rather than pull the image by its name, which in a registry may belong
-    /// to a stranger.
+    /// `true` if a missing image must not be pulled by its name, and the start fails instead. In a
+    /// registry, the same name may belong to a stranger's image.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never_pull: bool,
     /// Program and first arguments that replace the entry point of the image.
@@ -54,7 +55,7 @@ pub struct ProjectService {
     /// `true` if the files of the image are read-only.
     pub read_only: bool,
     pub network: ServiceNetwork,
-    /// Interfaces in the networks of the project, by key; empty: one in the network `default`.
+    /// Project networks that the service joins, by key. If empty, it joins the network `default`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(as = "Option<BTreeMap<String, NetworkEndpoint>>", optional)]
     pub networks: BTreeMap<String, NetworkEndpoint>,
@@ -87,7 +88,7 @@ pub struct ProjectService {
     /// Time from that signal until the service is killed, in milliseconds; `None`: ten seconds, or
     /// in a standalone project the stop timeout of the agent.
     pub stop_ms: Option<u64>,
-    /// `true` if the first process is an init of the engine, which forwards signals.
+    /// `true` if the engine runs a small init program as the first process, to forward signals.
     pub init: bool,
     /// Memory limit in MiB; `None`: `limits.memory_mib` of the agent.
     pub memory_mib: Option<u32>,
@@ -117,14 +118,15 @@ pub enum ServiceNetwork {
     /// Networks of the project.
     #[default]
     Project,
-    /// Default network of the engine, in which services have no names. `host.docker.internal` leads
-    /// to the node.
+    /// The engine's default network, in which containers cannot find each other by name.
+    /// `host.docker.internal` leads to the node.
     Bridge,
-    /// Network of the computer. A published port then has the number of its target.
+    /// The computer's own network. Ports are not mapped, so each has the same number inside and
+    /// outside the container.
     Host,
     /// Loopback only.
     None,
-    /// Network interfaces of the service with this name, which also has the published ports.
+    /// Shares the network interfaces of the named service. Ports are published on that service.
     Service(String),
     /// Network interfaces of the container with this name, which is outside the project.
     Container(String),
@@ -135,8 +137,8 @@ pub enum ServiceNetwork {
 pub struct PublishedPort {
     /// Name of the port in the specification.
     pub name: String,
-    /// Number at which the service listens; `None` in a standalone project: the number on the
-    /// computer.
+    /// Port number in the container. A standalone project may leave it `None`, to use the same
+    /// number as on the computer.
     pub target: Option<u16>,
 }
 
@@ -240,8 +242,10 @@ impl ProjectService {
         self.volume_sources().chain(devices).filter(|source| source.starts_with('/'))
     }
 
-    /// Returns the isolation. The network of the computer leads to every local server, and a device
-    /// or a capability may lead to all files.
+    /// Returns how well the service is isolated from its computer.
+    ///
+    /// Host networking counts as unconfined because it reaches every local server. So do devices
+    /// and added capabilities, because they may give access to all files.
     pub(super) fn isolation(&self) -> Isolation {
         let privileges = &self.privileges;
         let relaxes_security =

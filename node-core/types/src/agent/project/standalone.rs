@@ -17,11 +17,12 @@ impl Runtime {
     #[must_use]
     pub fn standalone(service: ProjectService) -> Self {
         let service = ProjectService {
-            // Docker has addresses for only about 30 networks.
+            // Docker has addresses for only about 30 networks, so single containers share the
+            // default network instead of getting one each.
             network: ServiceNetwork::Bridge,
             // Each exit ends the instance, and so counts towards the restart limit of the agent.
             restart: RestartPolicy::Temporary,
-            // The check of the image would fail with another command or port.
+            // The image's own health check would fail if the user has changed the command or port.
             health: ServiceCheck { test: vec!["NONE".to_owned()], ..ServiceCheck::default() },
             ..service
         };
@@ -42,7 +43,7 @@ impl Runtime {
         }
     }
 
-    /// Returns the service of a single container for a change; `None` for all other runtimes.
+    /// Mutable version of [`Self::standalone_service`].
     pub fn standalone_service_mut(&mut self) -> Option<&mut ProjectService> {
         match self {
             Self::Project(project) if project.standalone => project.services.values_mut().next(),
@@ -59,7 +60,7 @@ impl Runtime {
 }
 
 impl Project {
-    /// Returns `true` for a single container without volumes.
+    /// Returns `true` for a single container without volumes, which has no data to keep.
     #[must_use]
     pub fn is_disposable(&self) -> bool {
         self.standalone && self.services.values().all(|service| service.volumes.is_empty())
@@ -67,11 +68,12 @@ impl Project {
 }
 
 impl AgentSpec {
-    /// Adds a port at whose `number` a program or a single container listens.
+    /// Adds a port to a program or a single container. `port.number` is where the program listens.
     pub fn add_port(&mut self, mut port: Port) {
         if let Some(service) = self.runtime.standalone_service_mut() {
-            // An HTTP port gets a free number on the computer, whereas a TCP port has the same
-            // number everywhere.
+            // For HTTP, the given number applies only inside the container. Clearing `port.number`
+            // lets the node pick a free port on the computer. A TCP port has the same number
+            // everywhere, so it needs no separate target.
             let target = if port.protocol.is_http() { port.number.take() } else { None };
             service.ports.push(PublishedPort { name: port.name.clone(), target });
         }

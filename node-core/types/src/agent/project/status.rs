@@ -64,8 +64,8 @@ pub enum ProjectHealth {
 }
 
 impl ServiceStatus {
-    /// Phrase that marks the fault of a service that was stopped through its engine. Such a fault
-    /// is no reason to move the stack.
+    /// Phrase in `fault` which shows that someone stopped the service directly, for example with
+    /// `docker stop`. Such a fault is no reason to move the stack.
     pub const BY_HAND: &str = "outside of Covey";
 }
 

@@ -8,9 +8,9 @@ use super::path_within;
 /// Kind of a path of the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SystemPath {
-    /// Any computer's own copy serves the stack, as with the time zone.
+    /// Every computer has this path, and any of them will do. An example is the time zone.
     Common,
-    /// The stack watches or drives this very computer through it.
+    /// The stack uses the path to monitor or control this particular computer, as with `/proc`.
     Computer,
     /// Socket of the container engine. It gives root access, even if it is mounted read-only.
     Engine,
@@ -63,7 +63,8 @@ const COMPUTER: [&str; 25] = [
     "/var/run",
 ];
 
-/// Folders of the kind [`SystemPath::Computer`] in which applications may have folders of their own.
+/// Folders that are of the kind [`SystemPath::Computer`] only if they are mounted as a whole. A
+/// folder inside them, such as `/etc/nginx`, may belong to an application.
 const COMPUTER_PARENTS: [&str; 9] = [
     "/etc",
     "/etc/ssl",
@@ -76,8 +77,8 @@ const COMPUTER_PARENTS: [&str; 9] = [
     "/var/log",
 ];
 
-/// Folders within those of the system that hold ordinary files. Desktops mount USB disks in
-/// `/run/media`.
+/// Folders that hold ordinary files although they lie inside a system folder. Desktops mount USB
+/// disks in `/run/media`.
 const EXCEPTIONS: [&str; 2] = ["/dev/shm", "/run/media"];
 
 impl SystemPath {

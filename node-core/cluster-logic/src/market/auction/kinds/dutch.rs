@@ -20,6 +20,7 @@ pub(super) const KIND: AuctionKind = AuctionKind {
         AuctionOptionSpec::credits("start", None, "Initial price."),
         AuctionOptionSpec::credits("floor", Some(0), "Lowest price."),
         AuctionOptionSpec::credits("step", None, "Reduction per step."),
+        // One second by default; from 10 ms to one day.
         AuctionOptionSpec::ms("interval", 1_000, 10, 86_400_000, "Time between two steps."),
     ],
     offers: &["accept"],
@@ -104,6 +105,7 @@ impl Mechanism for Dutch {
             return Err(AuctionError::PriceAbove { price });
         }
 
+        // A sale is always paid from a hold, so create one and use it up at once.
         let hold = ledger.hold(bidder, price)?;
         self.taken = Some((bidder.clone(), price, ledger.clock()));
 

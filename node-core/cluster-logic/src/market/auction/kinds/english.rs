@@ -23,6 +23,7 @@ pub(super) const KIND: AuctionKind = AuctionKind {
         AuctionOptionSpec::credits("reserve", Some(0), "Minimum price."),
         AuctionOptionSpec::credits("increment", Some(1), "Minimum increase over the last bid."),
         AuctionOptionSpec::credits("buy_now", Some(0), "Price that wins at once; 0: off."),
+        // Off by default; at most one hour.
         AuctionOptionSpec::ms(
             "extension",
             0,
@@ -56,7 +57,8 @@ pub struct English {
     bids: u64,
     /// Newest bids; the last one leads.
     recent_bids: VecDeque<EnglishBid>,
-    /// Hold for the leading bid.
+    /// Number of the ledger hold for the leading bid; `None` before the first bid and after the
+    /// end.
     hold: Option<u64>,
     sold: bool,
 }
@@ -185,6 +187,7 @@ impl Mechanism for English {
         if let Some(hold) = self.hold.take()
             && let Some(winning_bid) = self.recent_bids.back()
         {
+            // The price is the bid itself.
             ledger.sell(&mut outcome, hold, winning_bid.amount, winning_bid.amount);
             self.sold = true;
         }

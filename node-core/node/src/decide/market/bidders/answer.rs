@@ -1,4 +1,4 @@
-//! Requests to agents in an auction, and their responses, as documented in `docs/market.md`.
+//! Requests to agents in an auction, and their responses; see `docs/reference/auctions.md`.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ pub(super) struct BidQuestion {
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct BidderAccount {
     pub(super) account: Account,
-    /// Balance in credits, without the holds for bids.
+    /// Available credits, not counting those that are set aside for bids.
     pub(super) balance: i64,
 }
 
@@ -33,13 +33,13 @@ pub(super) struct BidderAccount {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum BidReply {
-    /// Open bid.
+    /// Bid that everyone can see.
     Bid(Credits),
     /// Maximum price at which the agent accepts the lot.
     Accept(Credits),
     /// Commitment to a sealed bid, in hexadecimal.
     Commit(String),
-    /// No bid in this auction.
+    /// No bid in this auction: `{"pass": true}`. The value is ignored.
     Pass(bool),
 }
 

@@ -21,12 +21,15 @@ use crate::{
     work::maps::{EndedJob, JobOutcome, JobSupply, MapEvent, MapOptions, MapPlan, PreparedJobs},
 };
 
-/// Time for cancelling the jobs of a disconnected client. The reboot of a voter takes a minute.
+/// Timeout for cancelling the jobs of a disconnected client. Cancelling needs a Raft majority, so
+/// this leaves time for a voter to reboot, which takes about a minute.
 const CANCEL_TIMEOUT: Duration = Duration::from_mins(2);
 
 /// Map that ends with the connection of its client.
 pub(super) struct AttachedMap {
+    /// Determines which of a node's job slots the jobs compete for.
     class: JobClass,
+    /// Channel that hands the client's jobs to the runner.
     supply: JobSupply,
     /// Task that submits the supplied jobs and waits for them.
     runner: Task,
@@ -34,7 +37,7 @@ pub(super) struct AttachedMap {
     reporter: Task,
 }
 
-/// Jobs of a map that starts, without its client, once all of them have arrived.
+/// A detached map whose jobs are still being uploaded. It starts once all of them have arrived.
 pub(super) struct MapUpload {
     request: RunMap,
     jobs: Vec<JobSpec>,
@@ -52,6 +55,9 @@ impl AttachedMap {
         control.authorise(Role::Operator).await?;
         control.node.primitives().wait_for_group().await?;
 
+        // The client may itself be a job, which occupies a slot while it waits for this map. Each
+        // nesting level has its own slots, so that parents cannot starve their children. Level 0
+        // means that the client is not a job.
         let parent = control.caller.job().map(|job| job.id);
         let class = match control.caller.task_client.job_level(parent)? {
             0 => JobClass::Map,
@@ -91,6 +97,7 @@ impl AttachedMap {
 
     /// Cancels the open jobs, and waits for their ends.
     pub(super) async fn cancel(self) {
+        // Dropping the supply tells the runner to cancel the map.
         drop(self.supply);
         drop(self.reporter);
 
@@ -103,7 +110,8 @@ impl AttachedMap {
 impl MapUpload {
     /// Checks that the client may start this detached map, and begins to collect its jobs.
     pub(super) async fn begin(control: &Control, request: RunMap) -> ApiResult<Self> {
-        // The map would outlast a program, and with it the checks of the program's rights.
+        // A detached map runs on after its client has gone, when the client's rights can no longer
+        // be checked. The permission to run jobs is therefore not enough.
         control.caller.check_command("map.start").await?;
         control.authorise(Role::Operator).await?;
         control.node.primitives().wait_for_group().await?;
@@ -178,7 +186,8 @@ async fn report_events(
 async fn report_ends(control: &Control, jobs: Vec<EndedJob>, messages: &mpsc::Sender<Message>) {
     let mut views = Vec::new();
     for EndedJob { index, view, .. } in jobs {
-        // A reused job was never reported as submitted, so the client has no access to it yet.
+        // The runner may reuse an identical job that succeeded earlier. Such a job was never
+        // reported as submitted, so the client has no access to it yet.
         grant_access(control, &[view.job]);
         fetch_result(control, &view).await;
         views.push((index, view));

@@ -16,10 +16,10 @@ use covey_node_logic::metrics::MetricRecord;
 use covey_types::wire;
 
 const MAGIC: &[u8; 8] = b"covey-m4";
-/// Bytes of the length and the checksum of a frame.
+/// Bytes that a frame adds to its body: the length and the checksum.
 const OVERHEAD: usize = size_of::<u32>() + size_of::<u64>();
 
-/// Reads a file. A missing file is empty, since it may expire at any time.
+/// Reads a file. A missing file reads as empty, because the writer may delete it at any time.
 pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
     match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
@@ -60,7 +60,8 @@ pub(super) fn write_from(path: &Path, offset: u64, bytes: &[u8]) -> io::Result<(
     file.write_all(bytes)
 }
 
-/// Returns the id of a file, which appends do not change; `None` for a file without records.
+/// Returns the id of a file: the checksum of its first frame, which stays the same as the file
+/// grows. Returns `None` for a file without records.
 pub(super) fn file_id(bytes: &[u8]) -> Option<u64> {
     bodies(bytes).next().map(checksum)
 }
@@ -70,11 +71,12 @@ pub(super) fn records(
     bytes: &[u8],
     skipped_origins: &BTreeSet<u64>,
 ) -> impl Iterator<Item = MetricRecord> {
-    // A compaction that a crash interrupted is repeated, and writes its records again.
+    // A compaction that was interrupted by a crash runs again, and writes the same records a second
+    // time. `seen` filters out these duplicates.
     let mut seen = BTreeSet::new();
 
     bodies(bytes).filter_map(move |body| {
-        // An intact record of a later version may not decode, and must not hide the next records.
+        // A record that a newer version of Covey wrote may fail to decode. Skip it, and read on.
         let (origin, record): (Option<u64>, MetricRecord) = wire::from_bytes(body).ok()?;
         let Some(origin) = origin else { return Some(record) };
         if skipped_origins.contains(&origin) {

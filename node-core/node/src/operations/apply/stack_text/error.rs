@@ -8,6 +8,8 @@ use covey_types::{Name, secret::SecretError};
 use crate::{base::requests::AskError, operations::apply::PlanError};
 
 /// Reason why a text was not read, stored or saved. The stack runs as before.
+///
+/// The comment on each variant says what the user can do about it.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StackTextError {
     /// Apply a compose file under this name.
@@ -19,7 +21,7 @@ pub(crate) enum StackTextError {
          secrets get the text, and exports do not include it"
     )]
     Unreadable(Name),
-    /// Repeat the change on the present text.
+    /// Reload the text, and repeat the change.
     #[error("the text or the file of {0} has changed since you opened it")]
     Outdated(Name),
     /// Use the computer that has the file.

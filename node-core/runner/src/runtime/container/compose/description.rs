@@ -116,6 +116,8 @@ pub(super) fn mounts(container: &Value, volumes: &[VolumeEntry]) -> Vec<ComposeM
     mounts
 }
 
+/// Classifies a container by its status and health. A placeholder is a container that never runs,
+/// and that Covey left behind when it handed the project back to Compose.
 fn state(container: &Value, labels: &BTreeMap<String, String>) -> ComposeState {
     if labels.contains_key(PLACEHOLDER_LABEL) {
         return ComposeState::Placeholder;

@@ -1,8 +1,8 @@
 //! Discovery of the projects of Compose, by the labels of containers and volumes.
 //!
 //! The engine has no list of projects; Compose only labels each object with its project's name.
-//! Covey's own containers and the parked copies of replaced ones may have that label too, and are
-//! left out here.
+//! Two other kinds of containers may have that label, and are left out here: Covey's own, and the
+//! stopped copies that Covey keeps of the containers that it has replaced (see `parking`).
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -78,7 +78,8 @@ impl ComposeEngine {
             project.labels = entry.labels.unwrap_or_default();
         }
 
-        // After `docker compose down`, only the volumes of a project are left.
+        // After `docker compose down`, only the volumes of a project are left. Such a project gets
+        // an empty entry, so that it is still listed.
         for volume in self.volume_entries().await? {
             if let Some(name) = volume.label(Project::COMPOSE_LABEL) {
                 projects.entry(name.to_owned()).or_default();
@@ -116,7 +117,7 @@ impl ComposeEngine {
         Ok(containers)
     }
 
-    /// Counts the containers that Covey has created for an agent, as `(running, all)`.
+    /// Counts the containers that Covey has created for an agent, as `(running, total)`.
     ///
     /// # Errors
     ///
@@ -161,7 +162,7 @@ impl ContainerEntry {
         ["running", "paused", "restarting"].contains(&self.state.as_str())
     }
 
-    /// Returns the project, if this is the container of a service under Compose.
+    /// Returns the project's name, if Compose has created this container for one of its services.
     fn project(&self) -> Option<&str> {
         let is_of_covey = self.label(NODE_LABEL).is_some() || self.label(PARKED_LABEL).is_some();
         let is_one_off = self.label(ONE_OFF_LABEL) == Some("True");

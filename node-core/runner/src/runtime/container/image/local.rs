@@ -51,8 +51,10 @@ impl LocalImage {
         digests
     }
 
-    /// Returns `true` if the engine knows the image in the repository of `name`. A specification
-    /// may pair any name with any id, and must not thereby change the images of other containers.
+    /// Returns `true` if the image has a tag or a digest in the repository of `name`.
+    ///
+    /// A specification can pair any name with any image id. Without this check, it could point a
+    /// tag such as `postgres:16` to an unrelated image, which other containers would then run.
     pub(super) fn belongs_to(&self, name: &str) -> bool {
         !self.digests(name).is_empty() || self.tags().any(|tag| is_of_repository(tag, name))
     }
@@ -110,8 +112,8 @@ impl Engine {
         self.call(Method::POST, &path, None).await.map(drop)
     }
 
-    /// Chooses the digest that stands for all architectures. Podman also lists the digest for this
-    /// computer's architecture alone.
+    /// Chooses the digest that works on computers of any architecture. Podman lists a second digest
+    /// next to it, which is only valid for this computer's architecture.
     async fn portable_digest(
         &self,
         name: &str,
@@ -135,8 +137,10 @@ impl Engine {
     }
 }
 
-/// Returns the name for a copy of `image` that has another id here. The image stores of Docker
-/// compute ids in different ways, and each architecture has its own id.
+/// Returns a tag that contains the pinned id of `image`: `REPOSITORY:covey-copy-ID`.
+///
+/// A copy from another computer can get a different id here, because Docker's image stores compute
+/// ids in different ways, and each architecture has its own. With this tag, the pin still finds it.
 pub(super) fn copy_alias(image: &PinnedImage) -> Option<String> {
     let id = image.id.as_deref()?.strip_prefix("sha256:")?;
     Some(format!("{}:{ALIAS_PREFIX}{id}", ImageName::parse(&image.name).repository))

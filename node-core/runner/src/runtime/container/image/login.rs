@@ -40,7 +40,7 @@ pub enum LoginCheck {
 }
 
 impl RegistryLogin {
-    /// Returns the login that `docker login` or `podman login` has written for the present user.
+    /// Returns the login that `docker login` or `podman login` has written for the current user.
     /// Logins in a credential helper are not read.
     #[must_use]
     pub fn of_user(registry: &str) -> Option<Self> {
@@ -79,7 +79,8 @@ impl RegistryLogin {
     pub(super) fn from_secret(value: &SecretValue, registry: &str) -> Option<Self> {
         let login: Self = serde_json::from_str(value.reveal()).ok()?;
 
-        // Similar hosts share the name of a secret, so the login may be for another registry.
+        // The secret's name is derived from the host, and similar hosts can get the same name. The
+        // password must not go to another registry.
         if login.registry.eq_ignore_ascii_case(registry) { Some(login) } else { None }
     }
 

@@ -20,8 +20,8 @@ use crate::runtime::container::engine::{Engine, EngineError, NODE_LABEL};
 const SEPARATOR: &str = ".covey-";
 
 impl ImageStore {
-    /// Returns the ids of the images that this node has brought into the engine, and that neither
-    /// `kept`, a container, nor a tag of a person refers to.
+    /// Returns the ids of the images that this node has brought into the engine and may remove. An
+    /// image stays if it is in `kept`, if a container uses it, or if a person has tagged it.
     ///
     /// # Errors
     ///
@@ -65,7 +65,7 @@ impl ImageStore {
             self.engine.remove_tag(tag).await?;
         }
 
-        // Podman also knows the image by the digest with which it was pulled.
+        // Podman keeps an image without tags if it was pulled by digest, so remove it by its id.
         let remaining = self.engine.local_image(id).await?;
         let is_left_untagged = remaining.is_some_and(|image| image.tags().next().is_none());
         if is_left_untagged {

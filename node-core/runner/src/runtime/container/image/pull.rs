@@ -24,7 +24,8 @@ use crate::{
 /// silent for minutes while it packs or unpacks a large image.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_mins(15);
 
-/// Substrings of the errors of a pull that has not reached its registry, or only a proxy before it.
+/// Substrings of the errors that mean that a pull has not reached its registry. The last three come
+/// from a proxy in front of the registry.
 const CONNECTION_FAILURES: [&str; 10] = [
     "dial tcp",
     "no such host",

@@ -14,11 +14,12 @@ use crate::runtime::{
     container::engine::Engine, lifecycle::ProgramStartError, resources::RunContext,
 };
 
-/// Time for the owner's node to restart the agent with a data folder, which usually takes a second.
+/// Time to wait for the agent to be restarted with a data folder. The node that owns the agent's
+/// specification usually adds the folder within a second.
 const DATA_FOLDER_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Returns `project` with a named volume at each path that an image declares and no mount covers,
-/// and a record of the mounts at all declared paths.
+/// Returns a copy of `project` that mounts a named volume at each `VOLUME` path that has no mount
+/// yet. Also returns a record of what is mounted at every `VOLUME` path.
 ///
 /// # Errors
 ///
@@ -57,8 +58,8 @@ pub(super) async fn add(
     Ok((complete, record))
 }
 
-/// Asks for a data folder, and waits to be cancelled by the restart that brings it. Returns the
-/// error to report if no restart comes.
+/// Asks the node to give the agent a data folder. The node then restarts the agent, which cancels
+/// this future. If that does not happen in time, returns the error to report.
 async fn await_data_folder(context: RunContext<'_>, image: &str, path: &str) -> ProgramStartError {
     let cause = format!("the image {image} keeps data in {path}");
     context.log.write(LogStream::Host, format!("{cause}, so the agent needs a data folder"));
@@ -68,7 +69,7 @@ async fn await_data_folder(context: RunContext<'_>, image: &str, path: &str) -> 
     ProgramStartError::CannotRun(format!("{cause}; mount a named volume there, as in data:{path}"))
 }
 
-/// Returns the absolute paths of the volumes of an image at which a service mounts nothing.
+/// Returns the image's `VOLUME` paths at which the service mounts nothing.
 pub(crate) fn unmounted_paths(image: &Value, service: &ProjectService) -> Vec<String> {
     let volumes = service.volumes.iter().map(|text| Mount::parse(text).target);
     let in_memory = service.tmpfs.iter().filter_map(|text| text.split(':').next());
@@ -79,7 +80,8 @@ pub(crate) fn unmounted_paths(image: &Value, service: &ProjectService) -> Vec<St
     paths
 }
 
-/// Returns the sources of the writable mounts of a service at the volumes of its image, by path.
+/// Maps each of the image's `VOLUME` paths to the source that the service mounts there. Read-only
+/// mounts are left out.
 fn declared_sources(image: &Value, service: &ProjectService) -> BTreeMap<String, String> {
     let mut sources = BTreeMap::new();
     for path in declared_paths(image) {

@@ -1,8 +1,8 @@
 //! Projects whose engine does not answer.
 //!
-//! Their containers may still run, and can be neither stopped nor paused. A project that writes
-//! files therefore waits for its engine. Any other project leaves the computer once it has stopped
-//! serving.
+//! Their containers may still run, and can be neither stopped nor paused. If a project that writes
+//! files started elsewhere, two copies could change its data, so it waits for its engine. Any other
+//! project moves to another computer once its ports have stopped answering.
 
 use std::future::pending;
 

@@ -96,7 +96,7 @@ impl ProjectPlan<'_> {
         variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect()
     }
 
-    /// Returns the labels of a service. The node's labels come last, and override stated labels.
+    /// Returns the labels of a service. The node's labels override those of the compose file.
     fn labels(&self, name: &str, service: &ProjectService) -> BTreeMap<String, String> {
         let mut labels = service.labels.clone();
         labels.extend(self.project.compose_labels(name));
@@ -142,6 +142,7 @@ impl ProjectPlan<'_> {
             mib => u64::from(mib) << 20,
         };
 
+        // Each entry is `PATH` or `PATH:OPTIONS`.
         let tmpfs: BTreeMap<&str, &str> = service
             .tmpfs
             .iter()
@@ -191,8 +192,8 @@ impl ProjectPlan<'_> {
         let folder = &self.volumes.folder;
         binds.push(format!("{}:{}:rw,z", folder.display(), DataFolder::CONTAINER_PATH));
 
-        // The data folder would be a second, writable path to a read-only volume, so such a volume
-        // is mounted read-only there as well.
+        // The volumes are subfolders of the data folder, so the mount above would let the container
+        // write to a read-only volume. A read-only mount over that subfolder prevents it.
         let parent = format!("{}/{}", DataFolder::CONTAINER_PATH, Project::VOLUMES_FOLDER);
         for name in self.project.data_volumes() {
             let is_writable = service
@@ -214,7 +215,9 @@ impl ProjectPlan<'_> {
 
     /// Returns the fields `Devices` and `DeviceRequests`.
     ///
-    /// Podman ignores requests, and finds GPUs by their names in the Container Device Interface.
+    /// A device is given by its path, or by its name in the Container Device Interface (CDI).
+    /// Docker takes names and GPUs as `DeviceRequests`. Podman ignores that field, and takes both
+    /// as CDI names in `Devices`.
     fn devices(&self, privileges: &ServicePrivileges) -> (Vec<Value>, Vec<Value>) {
         let (paths, mut names): (Vec<String>, Vec<String>) =
             privileges.devices.iter().cloned().partition(|device| device.starts_with('/'));

@@ -65,7 +65,7 @@ pub(super) async fn check_computer(
 
     let paths: Vec<&str> = project.node_paths().collect();
     for path in paths {
-        // The engine may reach a path that the node may not look at.
+        // Only a definite "no" counts. The node may be denied a path that the engine can access.
         if matches!(fs::try_exists(path).await, Ok(false)) {
             return Err(missing(path));
         }
@@ -103,8 +103,8 @@ pub(super) async fn check_writers(
     if spec.is_pinned() {
         Err(ProgramStartError::CannotRun(writer.text))
     } else {
-        // `CannotRun` would send the agent to another computer, which has the same files but sees
-        // no writer.
+        // `CannotRun` would move the agent to another computer. That computer may reach the same
+        // files, as on a network share, but would not see the container that writes to them here.
         Err(io::Error::other(writer.text).into())
     }
 }
@@ -158,7 +158,8 @@ async fn create_volume(
 ) -> Result<(), ProgramStartError> {
     let draft = parent.join(DRAFT);
 
-    // The name has no epoch, so that the next attempt finds and removes the remains of a crash.
+    // The helper container has the same name in every run of the agent, so that the next attempt
+    // finds and removes it after a crash.
     let seed = format!("covey-seed-{}-{}", programs.node, agent.as_str().replace('/', "."));
     engine.remove_seed(&seed).await?;
     let folders = Arc::clone(&programs.folders);
@@ -192,8 +193,9 @@ pub(super) async fn find_sources(
     search.await.map_err(io::Error::other)?.map_err(refusal)
 }
 
-/// Describes a volume that `parent` lacks so far, and whose mount would hide the files of an
-/// existing volume.
+/// Looks for a new volume that would be mounted over files in an existing volume, such as a new one
+/// at `/data/db` within an old one at `/data`. Returns the message for the user if there is one.
+/// `parent` is the folder that holds the existing volumes.
 fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
     for (name, service) in &project.services {
         let (old, new): (Vec<_>, Vec<_>) = service
@@ -204,7 +206,7 @@ fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
             .partition(|mount| parent.join(mount.source).exists());
 
         for Mount { source, target, .. } in new {
-            // A volume that adopts an anonymous volume shows the same files as before.
+            // `adopt_anonymous` will give the new volume the files that were at this path before.
             if parent.join(Mount::anonymous_name(name, target)).exists() {
                 continue;
             }
@@ -288,6 +290,7 @@ fn first_use<'a>(project: &'a Project, volume: &str) -> Option<(&'a ProjectServi
         }
     }
 
+    // `false` sorts first, so this picks the first writable mount if there is one.
     let (service, mount) = uses.into_iter().min_by_key(|(_, mount)| mount.is_read_only)?;
     Some((service, mount.target))
 }
@@ -321,7 +324,8 @@ impl Engine {
         });
         self.create(name, &container).await?;
 
-        // Docker copies at the creation, and Podman at the start, before it misses the program.
+        // Docker copies the files when it creates the container, but Podman only when it starts it.
+        // The start then fails because the program does not exist, which is intended.
         match self.start(name).await {
             Err(error) if error.to_string().contains(NO_PROGRAM) => Ok(()),
             result => result,

@@ -24,14 +24,15 @@ use crate::{
 /// `true` if the processes of a program can be paused for a snapshot.
 pub(crate) const CAN_PAUSE: bool = true;
 
-/// Notification of the end of a process, which does not reap it.
+/// A `pidfd`, which tells us that a process has ended without reaping it.
 pub(crate) type EndWatch = AsyncFd<OwnedFd>;
 
-/// Creates the command that executes `program` under the guard, in a separate process group.
+/// Creates the command that executes `program` in a separate process group. It starts through the
+/// *guard*, the helper that makes sure that programs die with their node.
 pub(crate) fn command(guard: &GuardProgram, program: &Path, setup: ProcessSetup) -> Command {
     let mut command: Command = guard.run(program, setup).into();
-    // A program with a terminal gets its group by starting a new session, which it could not do as
-    // the leader of a group.
+    // `process_group(0)` makes the program the leader of a new group. A program with a terminal
+    // gets its group from `setsid` instead, and that call fails if it already leads a group.
     if !setup.has_terminal {
         command.process_group(0);
     }

@@ -1,8 +1,10 @@
 //! Start of programs on Windows, with the same interface as the spawner for Unix.
 //!
-//! Windows itself kills the programs when their node dies, so there is no guard process. Without a
-//! guard, nothing could kill a program whose lease ends while the node is suspended. Programs with
-//! a lease are therefore refused.
+//! Windows itself kills the programs when their node dies, so there is no guard process as on Unix.
+//!
+//! An *exclusive* program must never run twice, and has to be killed as soon as its *lease* on this
+//! node ends. Without a guard, nothing could do that while the node hangs, so such programs are
+//! refused.
 
 use std::{
     collections::BTreeMap,
@@ -22,7 +24,7 @@ use tokio::{
 use super::tree::{self, ProcessTree};
 use crate::process_guard::GuardProgram;
 
-/// Owner of the trees of a host's programs, by the id of their first process.
+/// Owns the process tree of each running program, keyed by the id of its first process.
 #[derive(Debug, Default)]
 pub(crate) struct Spawner(Mutex<BTreeMap<u32, Arc<ProcessTree>>>);
 
@@ -49,8 +51,8 @@ impl Spawner {
         Ok(child)
     }
 
-    /// Waits until the processes of a program are dead, because their open files can be neither
-    /// moved nor deleted. Then releases the id of the tree.
+    /// Kills what is left of a program, and forgets it. This waits until the processes are gone,
+    /// because Windows cannot move or delete files that they still have open.
     pub(crate) async fn report_end(&self, group: u32) {
         let tree = self.0.lock().remove(&group);
         if let Some(tree) = tree {

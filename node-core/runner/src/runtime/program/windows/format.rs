@@ -46,8 +46,8 @@ fn is_impostor(folder: &Path, command: &str) -> bool {
         return false;
     }
 
-    // Unless Python is installed from the Microsoft Store, which also brings `pip`, the `python`
-    // files here only advertise it.
+    // Windows ships `python` stubs that only open the Microsoft Store. A real installation from the
+    // Store also puts `pip.exe` here, which tells the two apart.
     let is_advertisement = command.starts_with("python") && !folder.join("pip.exe").exists();
     HOMONYMS.contains(&command) || is_advertisement
 }

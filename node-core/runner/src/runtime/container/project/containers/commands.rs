@@ -1,7 +1,7 @@
 //! Commands that start, stop or restart a single service of a stack.
 //!
-//! Only the supervisor of a service touches its container, so a command travels there through a
-//! channel, and its result comes back through another.
+//! Only the supervisor of a service touches its container. A command is therefore sent to the
+//! supervisor through a channel, and the result comes back through another.
 
 use covey_types::agent::ServiceAction;
 use tokio::sync::{mpsc, oneshot};

@@ -14,13 +14,15 @@ use crate::runtime::{
     lifecycle::ProgramStartError,
 };
 
-/// Interval of the checks of joined containers, and so the longest time without their network.
+/// Interval at which joined containers are checked. A service can lack its network for this long
+/// before that is noticed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl ProjectContainers {
-    /// Waits for the restart of a container whose namespaces a service has joined, such as a VPN.
+    /// Waits until a service loses its network, and returns the reason to restart the project.
     ///
-    /// The service then has no network, and only a new container can join the new namespaces.
+    /// A service can join the namespaces of another container, such as a VPN. If that container
+    /// restarts, it gets new namespaces, which the service can only join with a new container.
     pub(in crate::runtime::container) async fn until_cut_off(
         &self,
         project: &Project,

@@ -18,8 +18,8 @@ const DEFAULT_DRIVER: &str = "bridge";
 
 /// Adds the labels of Compose and of the node.
 ///
-/// A network with a stated name does not get the node's label, and is therefore never cleaned up,
-/// because other stacks may join it at any time.
+/// A network with an explicit `name` does not get the node's label, and is therefore never cleaned
+/// up, because other stacks may join it at any time.
 pub(super) fn with_labels(
     mut network: ProjectNetwork,
     key: &str,
@@ -66,8 +66,8 @@ pub(super) fn for_docker(name: &str, network: &ProjectNetwork) -> Value {
     })
 }
 
-/// Returns the request for a plain bridge in Podman's own API. Only that API has the option that
-/// keeps other networks out, as Docker does by default.
+/// Returns the request that creates a plain bridge through Podman's own API; `None` for any other
+/// network. Only that API can isolate the bridge from other networks, as Docker does by default.
 pub(super) fn for_podman(name: &str, network: &ProjectNetwork) -> Option<Value> {
     let is_plain = driver(network) == DEFAULT_DRIVER
         && network.subnets.is_empty()
@@ -93,8 +93,8 @@ pub(super) fn difference(network: &ProjectNetwork, existing: &Value) -> Option<&
         return None;
     }
 
-    // Another project may have created the network, with more settings than this project states.
-    // The defaults of `internal` and `driver` are therefore required only of its own networks.
+    // Another project may have created the network, with settings that this compose file omits.
+    // An omitted `internal` or `driver` must match the default only in the project's own network.
     let project = network.labels.get(Project::COMPOSE_LABEL).map(String::as_str);
     let is_own = text_in(existing, "Labels", Project::COMPOSE_LABEL) == project;
 

@@ -54,6 +54,7 @@ impl ProjectPlan<'_> {
                 _ => value.clone(),
             };
 
+            // The empty JSON pointer selects the top level of the request.
             let section = if ProjectService::is_host_option(field) { "/HostConfig" } else { "" };
             let Some(Value::Object(fields)) = body.pointer_mut(section) else { continue };
 
@@ -67,8 +68,9 @@ impl ProjectPlan<'_> {
         body
     }
 
-    /// Replaces a leading `service:NAME` in a text, or in each text of a list, by `marker` and the
-    /// name of that service's container.
+    /// Replaces a leading `service:NAME` by `marker` and the name of that service's container, in a
+    /// string or in each string of a list. With the marker `container:`, for example, `service:db`
+    /// becomes `container:shop-db-1`. With an empty marker, it becomes `shop-db-1`.
     pub(super) fn resolve(&self, value: &Value, marker: &str) -> Value {
         if let Value::Array(items) = value {
             return items.iter().map(|item| self.resolve(item, marker)).collect();

@@ -1,8 +1,9 @@
 //! Recovery of a service after a `docker compose up` that has failed halfway.
 //!
-//! A person may run Compose on a stack that Covey manages. Compose replaces a container, and then
-//! gives up because a service that writes data has no health check in the engine. The replacement
-//! never starts, so it has no files to lose, and can be removed.
+//! A person may run `docker compose up` on a stack that Covey manages. Compose then replaces a
+//! container, and waits for the services that it depends on to be healthy. But Covey turns the
+//! engine's health check off for services that write data, so Compose gives up. The new container
+//! has never started, so it has no files to lose, and can be removed.
 
 use std::time::Duration;
 
@@ -24,7 +25,8 @@ impl RunningService<'_> {
     ///
     /// # Errors
     ///
-    /// Returns the reason to start the project again, once no container of Compose is left.
+    /// Once no container of Compose is left, returns an exit reason. This ends the project, so that
+    /// its next start creates the missing container.
     pub(super) async fn undo_failed_up(&self) -> Result<(), ExitReason> {
         if self.stuck_replacement().await.is_none() {
             return Ok(());
@@ -67,8 +69,8 @@ impl RunningService<'_> {
     }
 }
 
-/// Returns `true` if a service depends on the health of an active service that writes data, which
-/// is the case in which Compose gives up.
+/// Returns `true` if some service waits for another to be healthy, and that other service is active
+/// and writes data. This is the case in which Compose gives up.
 fn waits_for_healthy_writer(project: &Project, record: &StackRecord) -> bool {
     project
         .services
