@@ -1,8 +1,8 @@
-//! Trees as tar archives, the form in which clients send and get files.
+//! Converts between *trees* (folders in the store) and tar archives, which clients send and get.
 //!
 //! An archive lists its files in any order, but a tree is built in the order of their paths. An
-//! archive is therefore read to its end first. Large files go straight into the store, while small
-//! files, which become part of the tree's pages, wait in a temporary buffer, the *spool*.
+//! archive is therefore read to its end first. Large files go straight into the store. Small files
+//! are stored inline in the tree, so they wait in a temporary buffer, the *spool*.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,7 +31,7 @@ const XATTR_PREFIX: &str = "SCHILY.xattr.";
 /// is buffered in a temporary file.
 const SPOOL_LEN: usize = 8 << 20;
 /// Maximum size of the holes in all sparse files of an archive, in bytes. Holes take no room in the
-/// archive, but are read like other bytes.
+/// archive, but we read them as zeros, so without a limit a tiny archive could take hours to read.
 const MAX_HOLES_SIZE: u64 = 1 << 40;
 
 /// Archive that was read to its end, but is not a tree yet.
@@ -121,7 +121,8 @@ impl ContentStore {
         Ok(ParsedArchive { members, link_targets, spool })
     }
 
-    /// Stores the tree of an archive's members, and refuses paths that would leave the tree (O4).
+    /// Builds the tree from an archive's members. Refuses paths that would lead out of the folder
+    /// when the tree is restored (invariant O4 in the crate's documentation).
     fn build_archive_tree(&self, archive: ParsedArchive) -> Result<ContentId, ContentError> {
         let ParsedArchive { members, link_targets, mut spool } = archive;
         let mut tree = TreeBuilder::new(self, Class::Cached);
@@ -143,15 +144,18 @@ impl ContentStore {
             // An archive may omit the entries of parent folders, which are then added with default
             // attributes.
             for folder in check.missing_folders(&path) {
-                check.admit(&folder, true)?;
+                let is_folder = true;
+                check.admit(&folder, is_folder)?;
                 tree.push(Entry::folder(folder), None)?;
             }
 
             check.admit(&path, kind == EntryKind::Folder)?;
+            // The entry has no stamp (metadata for the next scan), because it is not from a disk.
             tree.push(Entry { path, attributes, kind }, None)?;
         }
 
-        let (stored, _leaves) = tree.finish(None, None)?;
+        let (agent, root_attributes) = (None, None);
+        let (stored, _leaves) = tree.finish(agent, root_attributes)?;
         Ok(stored.content)
     }
 
@@ -162,8 +166,11 @@ impl ContentStore {
     /// [`ContentError::Missing`] if a part of the tree is not here, and I/O errors.
     pub fn write_archive(&self, id: ContentId, target: impl Write) -> Result<(), ContentError> {
         let _guard = self.guard();
+        // Fail before writing anything if the tree is incomplete.
         self.complete_root(id)?;
-        self.archive_path(id, Path::new(""), target)
+
+        let whole_tree = Path::new("");
+        self.archive_path(id, whole_tree, target)
     }
 
     /// Writes `path` and everything below it as a tar archive, with the paths that they have in the
@@ -185,7 +192,8 @@ impl ContentStore {
 
         self.visit(id, &TreePath::from_path(path)?, OnDamage::Fail, |entry| {
             if let Err(error) = self.append(&mut archive, &entry, &archived_paths) {
-                // A lost chunk comes back from `tar` as a plain I/O error, so the store is asked.
+                // `tar` turns a missing chunk into a plain I/O error. Ask the store whether that
+                // was the cause, so that the caller gets `Missing`.
                 return match self.has_all(entry.references(), Class::Unknown) {
                     Ok(false) => Err(ContentError::Missing(id)),
                     _ => Err(error),

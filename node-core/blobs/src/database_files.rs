@@ -10,23 +10,28 @@ use covey_types::ContentId;
 
 use crate::{ContentError, ContentStore, FileInfo, FileKind, path::TreePath};
 
-/// Smallest page of SQLite, in bytes; the size of a database is a multiple.
+/// Path within a tree, in the encoding that `graft` expects.
+type EncodedPath = Vec<u8>;
+
+/// Smallest page size of SQLite, in bytes. The size of a database is always a multiple of it.
 const PAGE_SIZE: u64 = 512;
 /// Files that mark the folder of PostgreSQL, `MySQL`, `MariaDB`, `MongoDB` or Redis.
 const FOLDER_MARKS: [&str; 5] =
     ["PG_VERSION", "ibdata1", "aria_log_control", "WiredTiger", "appendonly.aof.manifest"];
-/// Extensions of the settings in the folder of a database, which depend on no other file.
+/// Extensions of configuration files, which can be restored alone even in a database's folder.
 const SETTING_EXTENSIONS: [&str; 2] = ["conf", "cnf"];
 
 impl ContentStore {
-    /// Returns `path`, followed by the paths that must be replaced with it: a database and its
-    /// journals, whether the tree has these or not. The paths are encoded for
-    /// [`graft`](Self::graft). Needs no chunks.
+    /// Returns `path`, followed by the paths that must be replaced with it. For `app.db`, these are
+    /// journals such as `app.db-wal`. They are listed even if the snapshot `id` lacks them, so that
+    /// restoring it removes a newer journal.
+    ///
+    /// The paths are encoded for [`graft`](Self::graft). Only listings are read, not file contents.
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
-    pub fn file_group(&self, id: ContentId, path: &Path) -> Result<Vec<Vec<u8>>, ContentError> {
+    /// [`ContentError::Missing`] if the store lacks a part of the listing, and I/O errors.
+    pub fn file_group(&self, id: ContentId, path: &Path) -> Result<Vec<EncodedPath>, ContentError> {
         let requested = TreePath::from_path(path)?;
         let mut group = vec![requested.as_bytes().to_vec()];
 
@@ -47,11 +52,11 @@ impl ContentStore {
     }
 
     /// Returns the outermost folder above `path` whose files form one database; an empty path for
-    /// the root. Returns `None` if `path` can be replaced alone. Needs no chunks.
+    /// the root. Returns `None` if `path` can be replaced alone. Reads no file contents.
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
+    /// [`ContentError::Missing`] if the store lacks a part of the listing, and I/O errors.
     pub fn database_around<'a>(
         &self,
         id: ContentId,

@@ -141,7 +141,7 @@ mod linux {
         rustix::fs::fallocate(file, flags, offset, length).is_ok()
     }
 
-    /// Returns a nameless file in `folder` that shares the present blocks of `file` (a reflink);
+    /// Returns a nameless copy-on-write clone of `file` (a reflink) in `folder`;
     /// `None` if the file system has no such clones.
     pub(crate) fn clone_file(file: &File, folder: &Path) -> Option<File> {
         let clone = tempfile::tempfile_in(folder).ok()?;
@@ -153,7 +153,8 @@ mod linux {
     pub(crate) fn drop_cache(path: &Path) {
         if let Ok(file) = File::open(path) {
             // This is only advice, so a refusal does no harm.
-            let _ = rustix::fs::fadvise(file, 0, None, Advice::DontNeed);
+            let (from_start, to_end) = (0, None);
+            let _ = rustix::fs::fadvise(file, from_start, to_end, Advice::DontNeed);
         }
     }
 }

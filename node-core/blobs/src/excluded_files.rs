@@ -1,7 +1,7 @@
-//! Moves the files that snapshots leave out between two folders of one volume.
+//! Moves excluded files from one folder to another on the same volume.
 //!
-//! No snapshot can bring such files back, so they must be carried over when their folder is
-//! replaced.
+//! An agent can exclude files, such as caches, from its snapshots. When its data folder is replaced
+//! with a restored snapshot, these files would be lost, so they are moved over from the old folder.
 //!
 //! Each file or folder moves by one rename, so after a crash it is in one of the two folders, and
 //! another call completes the move.
@@ -27,19 +27,21 @@ use crate::{
 pub enum FileSelection {
     /// Files that a snapshot with these patterns leaves out, except for sockets.
     Unsaved(Vec<String>),
-    /// All files, except for the journals of databases that the target has.
+    /// All files. The exception is a journal, such as `app.db-wal`, if the target already has the
+    /// database `app.db`.
     All,
 }
 
-/// Folder whose subfolders are made writable for a move.
+/// Source or target of a move. Its subfolders may be read-only, so we *unlock* them (make them
+/// writable) as needed, and restore their modes at the end.
 struct UnlockedFolder {
     handle: FolderHandle,
-    /// States of the changed subfolders before the move.
+    /// Metadata that each unlocked subfolder had before the move.
     former: BTreeMap<TreePath, Stat>,
 }
 
-/// Moves files from the folder `from` to the same paths in the folder `to`, durably. Replaces no
-/// file. Returns `false` if a file stays because its place is taken.
+/// Moves files from the folder `from` to the same paths in the folder `to`, durably. Never
+/// overwrites a file. Returns `false` if any file stayed behind because something is in its way.
 ///
 /// # Errors
 ///
@@ -66,7 +68,7 @@ pub fn move_files(from: &Path, to: &Path, selection: &FileSelection) -> Result<b
     Ok(all_moved? && is_complete)
 }
 
-/// Moves the entries at `paths`; returns `false` if the place of any of them is taken.
+/// Moves the entries at `paths`; returns `false` if any of them had to stay behind.
 fn move_entries(
     source: &mut UnlockedFolder,
     target: &mut UnlockedFolder,
@@ -82,8 +84,8 @@ fn move_entries(
     Ok(is_complete)
 }
 
-/// Adds the outermost entries below `folder` that `target` lacks to `paths`. Returns `false` if the
-/// place of another entry is taken.
+/// Adds to `paths` the entries below `folder` that `source` has and `target` lacks. A missing
+/// subfolder is added as a whole. Returns `false` if any entry has to stay behind.
 fn find_absent(
     source: &FolderHandle,
     target: &FolderHandle,
@@ -92,16 +94,17 @@ fn find_absent(
 ) -> io::Result<bool> {
     let mut is_complete = true;
 
-    // In reverse order a journal moves before its database, so that no crash separates the two.
+    // In reverse order, `app.db-wal` moves before `app.db`. If the database moved first and we
+    // crashed, the next call would take the journal for stale, and leave it behind.
     for (path, stat) in walk::list_folder(source, folder)?.into_iter().rev() {
-        // The journal of another state of a database would corrupt that database.
+        // If the target has its own version of the database, our journal would corrupt it.
         let target_has_database = match path.database() {
             Some(database) => target.find(&database)?.is_some(),
             None => false,
         };
         let is_stale_journal = stat.kind == StatKind::File && target_has_database;
 
-        match target.find(&path)?.map(|present| present.kind) {
+        match target.find(&path)?.map(|existing| existing.kind) {
             None if !is_stale_journal => paths.push(path),
             Some(StatKind::Folder) if stat.kind == StatKind::Folder => {
                 is_complete &= find_absent(source, target, &path, paths)?;
@@ -113,14 +116,14 @@ fn find_absent(
     Ok(is_complete)
 }
 
-/// Moves one file or folder; returns `false` if its place is taken.
+/// Moves one file or folder; returns `false` if something in `target` is in its way.
 fn move_entry(
     source: &mut UnlockedFolder,
     target: &mut UnlockedFolder,
     path: &TreePath,
 ) -> io::Result<bool> {
     let parent = path.parent();
-    if !target.copy_folder(&source.handle, &parent)? || target.handle.find(path)?.is_some() {
+    if !target.unlock_or_create(&source.handle, &parent)? || target.handle.find(path)?.is_some() {
         return Ok(false);
     }
     source.unlock(&parent)?;
@@ -129,7 +132,7 @@ fn move_entry(
     let to = target.handle.place(path)?;
     let stat = from.stat()?;
     match from.rename(&to) {
-        // A folder has to be writable to get another parent.
+        // Moving a folder rewrites its `..` entry, so the folder itself must be writable.
         Err(error)
             if error.kind() == ErrorKind::PermissionDenied && stat.kind == StatKind::Folder =>
         {
@@ -137,7 +140,7 @@ fn move_entry(
             from.rename(&to)?;
             disk::set_mode_and_time(&to, stat.mode, None)?;
         }
-        // A disk has been mounted over its place.
+        // Another disk is mounted along the way, and a rename cannot cross disks.
         Err(error) if error.kind() == ErrorKind::CrossesDevices => return Ok(false),
         result => result?,
     }
@@ -160,16 +163,16 @@ impl UnlockedFolder {
 
     /// Unlocks a subfolder. If it is missing, it is created empty, with the owner that it has in
     /// `source`. Returns `false` if a file is in the way.
-    fn copy_folder(&mut self, source: &FolderHandle, folder: &TreePath) -> io::Result<bool> {
-        if let Some(present) = self.handle.find(folder)? {
-            if present.kind != StatKind::Folder {
+    fn unlock_or_create(&mut self, source: &FolderHandle, folder: &TreePath) -> io::Result<bool> {
+        if let Some(existing) = self.handle.find(folder)? {
+            if existing.kind != StatKind::Folder {
                 return Ok(false);
             }
             self.unlock(folder)?;
             return Ok(true);
         }
 
-        if !self.copy_folder(source, &folder.parent())? {
+        if !self.unlock_or_create(source, &folder.parent())? {
             return Ok(false);
         }
 

@@ -1,9 +1,12 @@
 //! Restores the places of a data folder, by writing only the differences between two trees.
 //!
-//! A *place* is a folder or file elsewhere on the computer that counts as part of a data folder. It
-//! is changed where it lies, from the *present* tree, which the caller has just scanned, to the
-//! *target* tree. Obsolete entries are deleted first, then new and changed entries are written.
-//! Files that the present tree lacks are never deleted or overwritten (O6).
+//! A *place* is a folder or file elsewhere on the computer that counts as part of an agent's data
+//! folder, such as the source of a bind mount. Its `key` is its path in snapshots.
+//!
+//! A restore changes the files of a place directly. The caller first scans them into the *present*
+//! tree, and we compare that with the *target* tree. Obsolete entries are deleted first, then new
+//! and changed entries are written. A file that the scan did not save is never deleted or
+//! overwritten, because nothing could bring it back (invariant O6 in the crate docs).
 
 mod entries;
 mod foreign;
@@ -33,11 +36,12 @@ use crate::{
 
 /// Usual size of a block of a file system, in bytes.
 const BLOCK_SIZE: u64 = 4 << 10;
-/// Chunk of which long ranges of zeros consist. It becomes a hole.
+/// Id of a full-size chunk of zeros. Such a chunk is written as a hole, and takes no disk space.
 static ZERO_CHUNK: LazyLock<ObjectId> =
     LazyLock::new(|| hash(&vec![0; ContentStore::MAX_OBJECT_LEN]));
 
-/// Change of places that no program uses. Places that `target` lacks stay as they are.
+/// Restore of the tree `target` into `places`. No program may use the places meanwhile. A place
+/// that `target` does not contain is left alone.
 #[derive(Clone, Copy, Debug)]
 pub struct PlaceUpdate<'a> {
     pub store: &'a ContentStore,
@@ -50,16 +54,17 @@ pub struct PlaceUpdate<'a> {
     pub target: ContentId,
     /// Origin of `target`.
     pub origin: TreeOrigin,
-    /// Patterns of files that `target` lacks because it leaves them out.
+    /// Glob patterns that were excluded from `target`. Matching files are not deleted, although
+    /// `target` lacks them.
     pub exclude: &'a [String],
 }
 
-/// Trust in a tree.
+/// Source of a tree, which decides whether we trust it to create privileged programs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TreeOrigin {
     /// This node has read the tree from the same places.
     OwnScan,
-    /// Another member may have made the tree, so it gives no file a setuid or setgid bit.
+    /// Another member may have made the tree, so it may not add a setuid or setgid bit to a file.
     Snapshot,
 }
 
@@ -83,7 +88,7 @@ impl PlaceUpdate<'_> {
 
         // Places on the same disk share its free space.
         let mut growth_by_device = BTreeMap::<_, u64>::new();
-        for place in self.written_places()? {
+        for place in self.places_to_write()? {
             let device = place.probe.id.map(|id| id.device);
             let growth = growth_by_device.entry(device).or_default();
             *growth = growth.saturating_add(self.growth(place)?);
@@ -101,13 +106,14 @@ impl PlaceUpdate<'_> {
         Ok(())
     }
 
-    /// Makes the present files durable, so that a power cut alters only those that are written.
+    /// Syncs the places before the update, so that a power cut can only damage the files that the
+    /// update itself writes.
     ///
     /// # Errors
     ///
     /// See [`ContentError`].
     pub fn sync(&self) -> Result<(), ContentError> {
-        for place in self.written_places()? {
+        for place in self.places_to_write()? {
             self.files.operate(place, PlaceOperation::Sync)?;
         }
         Ok(())
@@ -121,7 +127,7 @@ impl PlaceUpdate<'_> {
     pub fn write(&self, proceed: &dyn Fn() -> io::Result<()>) -> Result<(), ContentError> {
         let _guard = self.store.guard();
 
-        for place in self.written_places()? {
+        for place in self.places_to_write()? {
             let writer = PlaceWriter { update: self, place, proceed };
             writer
                 .remove_obsolete()
@@ -135,9 +141,9 @@ impl PlaceUpdate<'_> {
         Ok(())
     }
 
-    /// Returns the writable places that the target has. Fails if the target has another kind of
-    /// entry at the path of a place.
-    fn written_places(&self) -> Result<Vec<&OutsidePlace>, ContentError> {
+    /// Returns the places that are writable, and are contained in the target. Fails if the kinds do
+    /// not match, for example if a place is a folder and the target has a file there.
+    fn places_to_write(&self) -> Result<Vec<&OutsidePlace>, ContentError> {
         let mut places = Vec::new();
         for place in self.places {
             let parent_kind = self.kind_in_target(&place.key.parent())?;
@@ -173,7 +179,7 @@ impl PlaceUpdate<'_> {
         })
     }
 
-    /// Returns the most bytes by which a place grows during the update.
+    /// Returns the peak of extra disk space, in bytes, that updating `place` needs.
     fn growth(&self, place: &OutsidePlace) -> Result<u64, ContentError> {
         let mut added = 0_u64;
         let mut freed = 0_u64;
@@ -189,14 +195,15 @@ impl PlaceUpdate<'_> {
             }
 
             if place.may_write(path) {
-let old_size = self.allocated(old)?;
-let new_size = self.allocated(new)?;
+                let old_size = self.size_on_disk(old)?;
+                let new_size = self.size_on_disk(new)?;
                 added = added.saturating_add(new_size.saturating_sub(old_size));
 
-// Deletions precede all writes, whereas a file may shrink too late to make room.
-if new.is_none() {
-freed = freed.saturating_add(old_size);
-}
+                // Deletions happen before all writes, so we can count on their space. We cannot
+                // count on a shrinking file, which may be written after the growing ones.
+                if new.is_none() {
+                    freed = freed.saturating_add(old_size);
+                }
             }
             Ok(())
         })?;
@@ -205,8 +212,9 @@ freed = freed.saturating_add(old_size);
     }
 
     /// Estimates the bytes that an entry takes on a disk.
-    fn allocated(&self, entry: Option<&Entry>) -> Result<u64, ContentError> {
+    fn size_on_disk(&self, entry: Option<&Entry>) -> Result<u64, ContentError> {
         match entry.map(|entry| &entry.kind) {
+            // A further hard link (`same_as`) shares the blocks of the first.
             None | Some(EntryKind::File { same_as: Some(_), .. }) => Ok(0),
             Some(EntryKind::File { content: FileContent::Parts(list), .. }) => {
                 let mut size = BLOCK_SIZE;
@@ -275,7 +283,7 @@ impl PlaceWriter<'_> {
                 }
             }
 
-            self.change(path, EntryChange::SetAttributes(self.permitted(old, new)))?;
+            self.change(path, EntryChange::SetAttributes(self.permitted_attributes(old, new)))?;
             Ok(())
         })?;
 
@@ -289,8 +297,8 @@ impl PlaceWriter<'_> {
 
     /// Creates a hard link to `source` at `path`.
     fn write_hard_link(&self, path: &TreePath, source: &TreePath) -> Result<(), ContentError> {
-        // The visit fails unless the source is in the tree. A link to an excluded file would put
-        // that file into the next snapshot.
+        // This visit only checks that the target contains `source`. Otherwise a crafted snapshot
+        // could link to an excluded file, and so leak that file into the next snapshot.
         self.update.store.visit(self.update.target, source, OnDamage::Fail, |_| Ok(()))?;
 
         self.change(path, EntryChange::CreateHardLink(source.clone()))?;
@@ -336,10 +344,13 @@ impl PlaceWriter<'_> {
             FileContent::Parts(list) => {
                 let mut chunks = store.chunks(list)?;
                 if let Some(FileContent::Parts(old)) = old {
-                    let present: BTreeSet<_> = store.chunks(old)?.into_iter().collect();
-                    chunks.retain(|chunk| !present.contains(chunk));
+                    let on_disk: BTreeSet<_> = store.chunks(old)?.into_iter().collect();
+                    chunks.retain(|chunk| !on_disk.contains(chunk));
                 }
-                store.write_chunks(&chunks, file, None)?;
+
+                // Checking the free space is the job of `PlaceUpdate::check`.
+                let check_space_at = None;
+                store.write_chunks(&chunks, file, check_space_at)?;
             }
         }
 
@@ -347,9 +358,11 @@ impl PlaceWriter<'_> {
         Ok(file.set_len(content.size())?)
     }
 
-    /// Returns the attributes that a file may get. A snapshot can preserve the privileges of an
-    /// unchanged program, but cannot grant any.
-    fn permitted(&self, old: Option<&Entry>, new: &Entry) -> Attributes {
+    /// Returns the attributes of `new`, without any privileges that a snapshot may not grant.
+    ///
+    /// Another member could otherwise plant a setuid program on this computer. So a file keeps its
+    /// setuid and setgid bits and its capabilities only if the same program is already on the disk.
+    fn permitted_attributes(&self, old: Option<&Entry>, new: &Entry) -> Attributes {
         let mut attributes = new.attributes.clone();
         if self.update.origin == TreeOrigin::OwnScan {
             return attributes;
@@ -379,13 +392,14 @@ impl PlaceWriter<'_> {
         }
     }
 
-    /// Returns the earlier, writable path in the same place of which `entry` is a hard link.
+    /// Returns the path to which `entry` should be hard-linked; `None` if it becomes a file of its
+    /// own. The source must be a writable path of this place, and sort first so that it exists.
     fn link_source<'e>(&self, entry: &'e Entry) -> Option<&'e TreePath> {
         let EntryKind::File { same_as: Some(source), .. } = &entry.kind else { return None };
         if *source < entry.path && self.place.may_write(source) { Some(source) } else { None }
     }
 
-    /// Visits the differences that may be written.
+    /// Calls `visitor` with the old and the new entry at each writable path where the trees differ.
     fn visit(
         &self,
         mut visitor: impl FnMut(&TreePath, Option<&Entry>, Option<&Entry>) -> Result<(), ContentError>,
@@ -410,8 +424,8 @@ impl PlaceWriter<'_> {
 
 /// Returns `true` if the target lacks `path` only because it is excluded, so that the file stays.
 ///
-/// An excluded journal stays only if its database is excluded too, because a stale journal would
-/// corrupt the restored database.
+/// The exception is an excluded journal, such as `app.db-wal`, whose database is restored. The old
+/// journal would corrupt that database, so it has to be deleted.
 fn is_left_out(path: &TreePath, exclusions: &Exclusions) -> bool {
     exclusions.covers(path) && path.database().is_none_or(|database| exclusions.covers(&database))
 }

@@ -1,8 +1,12 @@
 //! Installs the files that were sent with a program into its data folder.
 //!
-//! A manifest in the folder has the hash of the last sent version of each file, and is part of
-//! every snapshot. A file with any other content is data, and is neither replaced nor deleted.
-//! `dpkg` treats configuration files in the same way.
+//! A program's code and its data share one folder. At each start, the *sent* files (those that the
+//! user deployed) have to replace their older versions, without destroying anything that the
+//! program has written.
+//!
+//! To tell the two apart, a manifest in the folder records the hashes of the sent files. It is part
+//! of every snapshot. A file that still has its recorded hash may be replaced or deleted. Any other
+//! file counts as *data*, and is left alone. `dpkg` treats configuration files in the same way.
 
 #[cfg(test)]
 mod tests;
@@ -30,9 +34,11 @@ use crate::{
 
 /// Name of the manifest in a data folder.
 const MANIFEST: &str = ".covey-files";
-/// Maximum size of a manifest in bytes, enough for 400,000 files. The program can write to it.
+/// Maximum size of a manifest in bytes, enough for 400,000 files. The limit is needed because the
+/// program could overwrite the manifest with a huge file.
 const MAX_MANIFEST_SIZE: u64 = 64 << 20;
-/// Number of hashes that the manifest keeps for a file; an agent has ten versions.
+/// Number of hashes that the manifest keeps for a file. This covers the ten versions that are kept
+/// of an agent.
 const MAX_HASHES: usize = 16;
 
 type Manifest = BTreeMap<TreePath, SentFile>;
@@ -42,15 +48,16 @@ type Manifest = BTreeMap<TreePath, SentFile>;
 struct SentFile {
     /// All versions, oldest first.
     versions: Vec<ObjectId>,
-    /// Version that the last start sent, if any. During an installation, the version before it is
-    /// listed too.
+    /// Version that was sent for the latest start; empty if none was. During an installation, the
+    /// previous version is listed too, because the folder may have either.
     current: Vec<ObjectId>,
-    /// `true` if the folder had this content before it was sent, as after a download of data. Such
-    /// a file is never deleted, and only a version that was never sent replaces it.
+    /// `true` if the folder already had this content when it was first sent. That happens when a
+    /// user downloads the agent's data, and deploys it along with the code. Such a file is never
+    /// deleted, and is replaced only by a version that has not been sent before.
     is_data: bool,
 }
 
-/// Changes that give a data folder the sent files of a program.
+/// Plan for installing a program's sent files into its data folder.
 #[derive(Debug)]
 pub struct Installation {
     /// Folder with the files that were sent.
@@ -61,13 +68,13 @@ pub struct Installation {
     old_manifest: Manifest,
     /// Manifest that the data folder will have after the installation.
     manifest: Manifest,
-    /// Outermost sent entries that snapshots leave out.
+    /// Sent files and folders that are excluded from snapshots.
     excluded: Vec<TreePath>,
-    /// Unchanged files that are no longer sent, in order.
+    /// Files to delete, sorted by path: they are no longer sent, and the program left them alone.
     obsolete: Vec<TreePath>,
     /// Sent entries to install, in order.
     additions: Vec<(TreePath, Stat)>,
-    /// Sent entries whose places are taken by data.
+    /// Sent entries that are not installed, because they would overwrite data.
     skipped: Vec<TreePath>,
 }
 
@@ -96,7 +103,8 @@ impl Installation {
             skipped: Vec::new(),
         };
 
-        // `compare` enters the versions that this start has sent.
+        // The new manifest begins as a copy of the old one. `plan_entry` fills `current` in again,
+        // so that it stays empty for files that are no longer sent.
         for file in plan.manifest.values_mut() {
             file.current.clear();
         }
@@ -107,7 +115,7 @@ impl Installation {
             let is_in_skipped_folder =
                 plan.skipped.last().is_some_and(|skipped| skipped.contains(&entry.path));
             if !is_in_skipped_folder {
-                plan.compare(entry)?;
+                plan.plan_entry(entry)?;
             }
         }
 
@@ -120,8 +128,11 @@ impl Installation {
         self.skipped.iter().map(TreePath::to_path)
     }
 
-    /// Returns the first skipped file that is in conflict. Either its sent version is new, so that
-    /// both sides have changed, or it would replace data that the last start sent unchanged.
+    /// Returns the first skipped file that the user probably expected to be installed.
+    ///
+    /// That is the case if its sent version is new, so that both the user and the program have
+    /// changed the file. It is also the case if the file counts as data, and the user now sends
+    /// another version than for the previous start.
     #[must_use]
     pub fn conflict(&self) -> Option<PathBuf> {
         self.skipped.iter().find(|path| self.is_conflict(path)).map(TreePath::to_path)
@@ -137,8 +148,8 @@ impl Installation {
             self.folder.place(path)?.remove_file()?;
         }
 
-        // The manifest and the bytes of a file are durable before the file is in the folder. After
-        // a power failure it would otherwise look like data.
+        // Sync the manifest and the files' bytes before moving anything. Otherwise a power failure
+        // could leave a file that does not match the manifest, and it would be taken for data.
         let interim = self.interim_manifest();
         if interim != self.old_manifest {
             self.write_manifest(&interim)?;
@@ -207,7 +218,8 @@ impl Installation {
 
     /// Creates the new folders, and moves the files and links into the data folder.
     fn move_additions(&self) -> io::Result<()> {
-        // Caches such as those of Python notice a new version of a file by its time.
+        // Installed files get the current time (in nanoseconds), because caches such as Python's
+        // recognize a new version of a file by its modification time.
         let now = i64::try_from(clock::wall().0.saturating_mul(1_000_000)).ok();
 
         for (path, stat) in &self.additions {
@@ -242,7 +254,8 @@ impl Installation {
         disk::sync_paths(self.folder.path(), &parents)
     }
 
-    /// Returns the manifest for the time in which a file may have its former or its new version.
+    /// Returns the manifest that applies while files are being moved. It accepts both the old and
+    /// the new version of each file, because a crash may leave either one in the folder.
     fn interim_manifest(&self) -> Manifest {
         let mut manifest = self.manifest.clone();
         for (path, _) in &self.additions {
@@ -267,8 +280,8 @@ impl Installation {
         disk::sync_paths(self.folder.path(), &[])
     }
 
-    /// Decides whether a sent entry is installed.
-    fn compare(&mut self, DiskEntry { path, stat, .. }: DiskEntry) -> io::Result<()> {
+    /// Decides whether a sent entry is installed, skipped, or up to date already.
+    fn plan_entry(&mut self, DiskEntry { path, stat, .. }: DiskEntry) -> io::Result<()> {
         let hash = hash_of(&self.sent, &path)?;
         if let Some(hash) = hash {
             self.record_sent_version(&path, hash);
@@ -276,34 +289,39 @@ impl Installation {
 
         // An obsolete file will be deleted first, so its path counts as free.
         let is_obsolete = self.obsolete.binary_search(&path).is_ok();
-        let present = match self.folder.find(&path)? {
-            Some(present) if !is_obsolete => present,
+        let existing = match self.folder.find(&path)? {
+            Some(existing) if !is_obsolete => existing,
             _ => {
                 self.add_at_free_path(path, stat);
                 return Ok(());
             }
         };
 
-        let present_hash = hash_of(&self.folder, &path)?;
+        let existing_hash = hash_of(&self.folder, &path)?;
         let old_file = self.old_manifest.get(&path);
         let was_sent = match (old_file, hash) {
             (Some(file), Some(hash)) => file.versions.contains(&hash),
             _ => false,
         };
-        let would_revert_data = was_sent && old_file.is_some_and(|file| file.is_data);
 
-        if present.kind == stat.kind && present_hash == hash {
-            // Content that the folder had before it was ever sent is data.
+        // Sending an old copy of a data file again must not roll that data back.
+        let would_revert_data = was_sent && old_file.is_some_and(|file| file.is_data);
+        // A folder may replace a file only if the file is obsolete, which was handled above.
+        let may_replace = stat.kind != StatKind::Folder && !would_revert_data;
+
+        if existing.kind == stat.kind && existing_hash == hash {
+            // We never installed this content, so it came from the program, and the user has sent
+            // a copy of it back.
             if !was_sent {
-                self.mark_as_data(&path, true);
+                self.set_is_data(&path, true);
             }
 
-            let becomes_executable = stat.mode & !present.mode & 0o100 != 0;
+            let becomes_executable = stat.mode & !existing.mode & 0o100 != 0;
             if stat.kind == StatKind::File && becomes_executable {
                 self.additions.push((path, stat));
             }
-        } else if !would_revert_data && self.is_replaceable(&path, present_hash)? {
-            self.mark_as_data(&path, false);
+        } else if may_replace && self.is_replaceable(&path, existing_hash)? {
+            self.set_is_data(&path, false);
             self.additions.push((path, stat));
         } else {
             self.skipped.push(path);
@@ -327,25 +345,27 @@ impl Installation {
 
     /// Plans the installation of an entry that the data folder lacks.
     fn add_at_free_path(&mut self, path: TreePath, stat: Stat) {
-        // A journal that the program has deleted would corrupt the later state of its database.
+        // If the folder keeps its own version of a database, the sent journal (such as
+        // `app.db-wal`) does not belong to that version, and would corrupt it.
         if let Some(database) = path.database()
             && self.skipped.contains(&database)
         {
             return;
         }
 
-        self.mark_as_data(&path, false);
+        self.set_is_data(&path, false);
         self.additions.push((path, stat));
     }
 
-    fn mark_as_data(&mut self, path: &TreePath, is_data: bool) {
+    fn set_is_data(&mut self, path: &TreePath, is_data: bool) {
         if let Some(file) = self.manifest.get_mut(path) {
             file.is_data = is_data;
         }
     }
 
-    /// Returns `true` if the file of the folder with this hash is as it was installed. A database
-    /// with a journal is not, because its changes may be in the journal alone.
+    /// Returns `true` if the data folder's file at `path`, which has this `hash`, is unchanged
+    /// since we installed it. A database with a journal always counts as changed, because its
+    /// latest writes may be only in the journal.
     fn is_replaceable(&self, path: &TreePath, hash: Option<ObjectId>) -> io::Result<bool> {
         for journal in path.journals() {
             if self.folder.find(&journal)?.is_some() {
@@ -360,7 +380,8 @@ impl Installation {
             return Ok(true);
         }
 
-        // An excluded file does not travel with the manifest, so it may be of any earlier start.
+        // Restoring a snapshot replaces the manifest, but not the excluded files. Such a file may
+        // thus be left from another start than the manifest, so any version that was sent counts.
         Ok(file.versions.contains(&hash)
             && self.excluded.iter().any(|excluded| excluded.contains(path)))
     }

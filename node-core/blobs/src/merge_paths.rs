@@ -1,7 +1,7 @@
 //! Combines some paths of a tree with the rest of another.
 //!
-//! This is how single files are restored from a snapshot: they are *grafted* onto the present
-//! state, which yields a new, complete tree.
+//! This is how single files are restored from a snapshot. They are *grafted* onto a tree with the
+//! folder's current state, which yields a new, complete tree.
 
 use std::collections::BTreeMap;
 
@@ -17,11 +17,14 @@ use crate::{
 };
 
 impl ContentStore {
-    /// Returns a tree with the `paths` of a [`file_group`](Self::file_group) as they are in the
-    /// tree `source`, and all other files of the tree `base`.
+    /// Returns a tree that takes `paths` from the tree `source`, and all other files from `base`.
     ///
-    /// Needs no chunks. The tree is freed unless it is [kept](Self::keep) under a
-    /// [guard](Self::guard) from before this call.
+    /// `paths` are encoded tree paths from [`file_group`](Self::file_group): first the requested
+    /// path, then the files that must be restored with it, such as a database's journals. The
+    /// chunks of the files need not be on this node.
+    ///
+    /// The new tree may be evicted at any time. To prevent that, take a [guard](Self::guard) before
+    /// this call, and hold it until you [keep](Self::keep) the tree.
     ///
     /// # Errors
     ///
@@ -41,6 +44,7 @@ impl ContentStore {
         let mut entries = BTreeMap::new();
         for (index, scope) in scopes.iter().enumerate() {
             // The paths after the first are companions, such as journals, which need not exist.
+            // With a `base`, the first may be absent too: the graft then deletes that path.
             let may_be_absent = index > 0 || base.is_some();
             match self.entries_at(source, scope) {
                 Err(ContentError::NoFile { .. }) if may_be_absent => {}
@@ -60,11 +64,13 @@ impl ContentStore {
 
         let mut tree = TreeBuilder::new(self, Class::Data);
         for (path, mut entry) in entries {
-            // Breaks hard links between files that come from different trees.
+            // Files from different trees may have different contents, so they cannot stay hard
+            // links to each other.
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
                 same_as.take_if(|first| is_grafted(first) != is_grafted(&path));
             }
-            tree.push(entry, None)?;
+            let stamp = None;
+            tree.push(entry, stamp)?;
         }
 
         let root = self.root(base.unwrap_or(source))?;

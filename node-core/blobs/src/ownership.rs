@@ -18,8 +18,8 @@ use crate::{
     tree::OnDamage,
 };
 
-/// Users and groups of all files of a data folder. It names no paths, and so fits only trees with
-/// the same [digest](StoredFolder::digest).
+/// Users and groups of all files in a data folder. Files are identified by their position, not by
+/// their path, so the list applies only to trees with the same [digest](StoredFolder::digest).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileOwnership {
     /// Owner of the folder itself.
@@ -58,9 +58,10 @@ impl ContentStore {
         Ok(FileOwnership { folder, entries })
     }
 
-    /// Returns a tree with the files of the data folder `id`, and the owners of `ownership`. The
-    /// tree is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before this
-    /// call.
+    /// Returns a copy of the tree `id` in which the files have the owners from `ownership`.
+    ///
+    /// The new tree may be evicted at any time. To prevent that, take a [guard](Self::guard) before
+    /// this call, and hold it until you [keep](Self::keep) the tree.
     ///
     /// # Errors
     ///
@@ -78,7 +79,8 @@ impl ContentStore {
         let mut tree = TreeBuilder::new(self, Class::Data);
         self.visit(id, &TreePath::default(), OnDamage::Fail, |mut entry| {
             entry.attributes.owner = owners.next().ok_or_else(mismatch_error)?;
-            tree.push(entry, None)
+            let stamp = None;
+            tree.push(entry, stamp)
         })?;
         if owners.next().is_some() {
             return Err(mismatch_error());
@@ -90,11 +92,14 @@ impl ContentStore {
         Ok(stored)
     }
 
-    /// Returns the data folder `id` with the owners of the trees `former`, the newest first.
+    /// Returns a copy of the tree `id` in which files get back the owners that they had in the
+    /// earlier snapshots `former` (newest first).
     ///
-    /// A file changes only if it has no owner, or belongs to `user`, who has downloaded it. It gets
-    /// the former owner of the same path, or else of the nearest folder, unless that folder
-    /// belonged to `root`. The tree must be kept, as after [`Self::put_with_ownership`].
+    /// When `user` downloads a data folder, all files of the copy belong to that user. So only
+    /// files of `user` and files without an owner are changed. Each gets the former owner of its
+    /// path. A new file gets the former owner of the nearest folder, unless that was `root`.
+    ///
+    /// Protect the result from eviction as described for [`Self::put_with_ownership`].
     ///
     /// # Errors
     ///
@@ -112,7 +117,8 @@ impl ContentStore {
         let mut tree = TreeBuilder::new(self, Class::Data);
         self.visit(id, &top, OnDamage::Fail, |mut entry| {
             entry.attributes.owner = owners.inherit(&entry.path, entry.attributes.owner);
-            tree.push(entry, None)
+            let stamp = None;
+            tree.push(entry, stamp)
         })?;
 
         let mut root = self.root(id)?;
@@ -157,22 +163,22 @@ struct FormerOwners {
 }
 
 impl FormerOwners {
-    /// Returns the owner that the entry at `path` gets in place of its `present` owner.
-    fn inherit(&self, path: &TreePath, present: Option<FileOwner>) -> Option<FileOwner> {
-        if let Some(owner) = present
+    /// Returns the owner that the entry at `path` should have instead of its `current` owner.
+    fn inherit(&self, path: &TreePath, current: Option<FileOwner>) -> Option<FileOwner> {
+        if let Some(owner) = current
             && Some(owner.user) != self.downloader
         {
-            return present;
+            return current;
         }
 
         // The nearest path that existed before decides.
         let mut ancestor = path.clone();
         loop {
             if let Some(&former) = self.by_path.get(&ancestor) {
-                return former.or(present);
+                return former.or(current);
             }
             if ancestor.is_root() {
-                return present;
+                return current;
             }
             ancestor = ancestor.parent();
         }

@@ -1,8 +1,8 @@
 //! Converts the files of an agent's program between their two forms.
 //!
-//! A small program travels as a list of files inside the agent's specification, and any other
-//! program as a tree in the store. This module combines files from several sources into one tree,
-//! and turns a tree back into such a list if it is small and simple enough.
+//! A small program is embedded in the agent's specification as a list of files. Any other program
+//! is a tree (a stored folder) in the content store. This module combines files from several
+//! sources into one tree, and turns a tree back into a list if it is small and simple enough.
 
 use std::{
     collections::BTreeMap,
@@ -24,8 +24,7 @@ use crate::{
     path::TreePath,
 };
 
-/// Maximum number of files in a specification. With their JSON, the files then fit into a request
-/// of 2 MiB.
+/// Maximum number of files in a specification, chosen so that it fits into a 2 MiB JSON request.
 const MAX_SPEC_FILES: u64 = 1_000;
 
 /// Appends the files of a specification to a tar archive.
@@ -45,7 +44,7 @@ pub fn append_files(archive: &mut Builder<impl Write>, files: &[SpecFile]) -> io
 }
 
 impl ContentStore {
-    /// Returns the tree `base` with `files`, which replace files of the same paths.
+    /// Returns a copy of the tree `base` with `files` added. They replace files at the same paths.
     ///
     /// # Errors
     ///
@@ -65,8 +64,8 @@ impl ContentStore {
         self.overlay(base, additions.into_values())
     }
 
-    /// Returns the tree `base` with the file or folder `path` of this computer under `name`. An
-    /// empty name puts the contents of a folder at the top.
+    /// Returns a copy of the tree `base` with the local file or folder `path` added as `name`. If
+    /// `name` is empty, the folder's contents are added at the top level.
     ///
     /// # Errors
     ///
@@ -142,7 +141,8 @@ impl ContentStore {
             files.push(SpecFile { path: path.to_owned(), contents: contents.into(), executable });
         }
 
-        // In a specification, paths count towards the size, and only files imply folders.
+        // A specification's size limit includes the paths. And because it lists only files, it
+        // cannot express an empty folder.
         let size: usize = files.iter().map(|file| file.contents.len() + file.path.len()).sum();
         let has_empty_folder = folders
             .iter()
@@ -154,8 +154,8 @@ impl ContentStore {
         Ok(Some(files))
     }
 
-    /// Returns the tree `base` with `additions`, which list each folder before its files. Hard
-    /// links become separate files.
+    /// Returns a copy of the tree `base` with `additions`, in which each folder must come before
+    /// its files. Hard links become separate files.
     fn overlay(
         &self,
         base: Option<ContentId>,
@@ -181,10 +181,13 @@ impl ContentStore {
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
                 *same_as = None;
             }
-            tree.push(entry, None)?;
+            let stamp = None;
+            tree.push(entry, stamp)?;
         }
 
-        let (stored, _leaves) = tree.finish(None, None)?;
+        // Only data folders record an agent and their own attributes.
+        let (agent, folder_attributes) = (None, None);
+        let (stored, _leaves) = tree.finish(agent, folder_attributes)?;
         Ok(stored.content)
     }
 }

@@ -1,9 +1,13 @@
 //! Space of the store: the quota, the reserve of the volume, and the deletion of unused objects.
 //!
 //! Two limits apply to new content. The *quota* limits the size of all objects, and the *reserve*
-//! is the free space that must remain on the volume. To stay within both, the store evicts objects
-//! that no owner keeps and no running operation has used (O3). Parameters named `before` are values
-//! of the store's use counter, not times.
+//! is the free space that must remain on the volume. To stay within both, the store evicts objects.
+//! It spares those that are *kept* (an owner has asked for their tree to stay) or *guarded* (a
+//! running operation has used them); this is invariant O3 in the crate docs. Objects that are not
+//! kept form the *cache*.
+//!
+//! Parameters named `before` are not times, but values of a counter that the store increments
+//! whenever it uses an object.
 
 use std::{collections::BTreeMap, path::Path, sync::atomic::Ordering};
 
@@ -14,13 +18,15 @@ use crate::{
     ContentError, ContentStore, index::Index, page::FileContent, path::TreePath, tree::OnDamage,
 };
 
-/// Minimum free space in bytes that content leaves to the database, the Raft store and the logs.
+/// Smallest reserve in bytes. The node's database, Raft store and logs need this space.
 const MIN_RESERVE: u64 = 8 * volume::MIN_FREE_BYTES;
 /// Capacity in bytes that is assumed where the system reports none.
 const UNKNOWN_CAPACITY: u64 = 20 << 30;
 /// Minimum number of bytes that an eviction frees, capped at a 64th of the quota. Evictions should
 /// be rare, because each sorts all objects.
 const EVICTION_STEP: u64 = 64 << 20;
+/// Value for `before` that spares no object for having been used recently.
+const NO_CUTOFF: u64 = u64::MAX;
 
 /// Free space and capacity of a volume, in bytes.
 #[derive(Clone, Copy, Debug)]
@@ -30,6 +36,7 @@ struct VolumeSpace {
 }
 
 impl VolumeSpace {
+    /// Measures the volume that contains `folder`. If that fails, free space counts as unlimited.
     fn measure(folder: &Path) -> Self {
         let (free, capacity) = volume::usable_room(folder).unwrap_or((u64::MAX, UNKNOWN_CAPACITY));
         Self { free, capacity }
@@ -74,7 +81,7 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn collect(&self) -> Result<(), ContentError> {
-        self.collect_before(u64::MAX)
+        self.collect_before(NO_CUTOFF)
     }
 
     /// Deletes unreferenced objects of data folders that were not used since the previous call.
@@ -91,8 +98,8 @@ impl ContentStore {
         self.shrink()
     }
 
-    /// Evicts content that was not used since the previous call, until the content without an owner
-    /// fits into a fifth of the quota.
+    /// Shrinks the cache to a fifth of the quota, but spares content that was used since the
+    /// previous call.
     ///
     /// Does nothing if the quota was set explicitly; the cache may then fill all of it.
     ///
@@ -140,8 +147,8 @@ impl ContentStore {
         Ok(above_quota.max(space.shortfall(size)))
     }
 
-    /// Returns the bytes that each step would free, if an owner released these lists of trees in
-    /// turn.
+    /// Predicts how many bytes releasing trees would free. Each of `steps` is a list of trees, and
+    /// gets one number, which assumes that the earlier steps were released too.
     ///
     /// # Errors
     ///
@@ -162,6 +169,7 @@ impl ContentStore {
         }
 
         // Lengths are collected by id, so that a chunk that occurs several times counts once.
+        // Each missing chunk starts at 0, and the visit fills in its length from the file lists.
         let mut lengths: BTreeMap<_, u64> =
             self.missing(id)?.into_iter().map(|id| (id, 0)).collect();
         self.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
@@ -188,7 +196,7 @@ impl ContentStore {
         }
 
         let step = EVICTION_STEP.min(quota / 64);
-        let freed_bytes = self.evict(index, excess.max(step), u64::MAX)?;
+        let freed_bytes = self.evict(index, excess.max(step), NO_CUTOFF)?;
         if freed_bytes < above_quota {
             Err(ContentError::NoSpace { needed: needed_bytes - freed_bytes, quota })
         } else if freed_bytes < excess {
@@ -212,7 +220,7 @@ impl ContentStore {
         }
 
         let step = EVICTION_STEP.min(self.quota() / 64);
-        self.evict(&mut *self.index()?, shortfall.max(step), u64::MAX)?;
+        self.evict(&mut *self.index()?, shortfall.max(step), NO_CUTOFF)?;
 
         // The file may be on another volume than the store, where the eviction has not helped.
         let space = VolumeSpace::measure(path);
@@ -232,9 +240,10 @@ impl ContentStore {
         }
     }
 
-    /// Evicts content above the quota or in the reserve, as far as possible.
+    /// Evicts content until the store is within both limits, or nothing more can be evicted.
     fn shrink(&self) -> Result<(), ContentError> {
-        let result = self.make_room(&mut *self.index()?, 0);
+        let new_bytes = 0;
+        let result = self.make_room(&mut *self.index()?, new_bytes);
         match result {
             // The remaining content is kept or in use.
             Err(error) if error.is_full() => Ok(()),

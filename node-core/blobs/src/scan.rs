@@ -1,8 +1,9 @@
 //! Reads folders and files into the store.
 //!
-//! A scan first lists all files, and then stores them in the order of their paths. For a data
-//! folder, it records a *stamp* (a hash of the metadata) for each file, so that the next scan reads
-//! only the files whose stamps have changed.
+//! A scan first lists all files, and then stores them in the order of their paths. The result is a
+//! *tree*, whose file list is split into pages called *leaves*. For an agent's data folder, the
+//! scan also leaves a *record* with a *stamp* (a hash of the metadata) for each file, so that the
+//! next scan reads only the files whose stamps have changed.
 //!
 //! A program is paused while a consistent snapshot of its folder is taken. To shorten the pause,
 //! the folder can be *frozen*: the changed files are cloned, and read after the program resumes.
@@ -68,10 +69,11 @@ enum FrozenState {
 pub(crate) struct Scan {
     store: ContentStore,
     folder: FolderHandle,
-    /// Proxy that lists and opens the files in place of `folder`.
+    /// Privileged helper process. If there is one, files are listed and opened through it.
     proxy: Option<ProxySession>,
     /// Folders and files elsewhere on the computer that count as parts of `folder`.
     places: Option<ScannedPlaces>,
+    /// File in which the record survives a restart of the node.
     stamp_file: Option<StampFile>,
     progress: Arc<CopyProgress>,
     /// Device and inode of `folder`.
@@ -79,12 +81,12 @@ pub(crate) struct Scan {
     /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
     disk_entries: Vec<DiskEntry>,
-    /// Record of the previous scan or update, by which unchanged files are skipped.
+    /// Record of the previous scan or update, which tells us the files that are unchanged.
     previous_record: Arc<FolderRecord>,
     /// Time before the files were listed.
     pub(crate) started: Wall,
     /// Clones or copies of the changed files, if the folder was frozen. The scan then reads these
-    /// in place of the folder.
+    /// instead of the folder.
     captured_files: Option<BTreeMap<TreePath, OpenEntry>>,
 }
 
@@ -99,7 +101,9 @@ impl ContentStore {
     /// See [`ContentError`].
     pub fn put_tree(&self, path: &Path) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
-        Ok(Scan::new(self, path, None, &[], None)?.finish()?.content)
+        let (agent, last_snapshot) = (None, None);
+        let exclude = &[];
+        Ok(Scan::new(self, path, agent, exclude, last_snapshot)?.finish()?.content)
     }
 
     /// Does the same as [`put_tree`](Self::put_tree), with the rights of `proxy` if there is one.
@@ -114,13 +118,16 @@ impl ContentStore {
     ) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
         let source = ScanSource { proxy, ..ScanSource::new(path) };
-        let stored = Scan::of(self, source, None, None)?.finish()?;
+        let (agent, last_snapshot) = (None, None);
+        let stored = Scan::list_source(self, source, agent, last_snapshot)?.finish()?;
         Ok(stored.content)
     }
 
-    /// Stores the data folder of an agent as [`put_tree`](Self::put_tree) stores other folders. The
-    /// tree names the agent, and the owners of the files. It is freed unless it is
-    /// [kept](Self::keep) under a [guard](Self::guard) from before this call.
+    /// Stores an agent's data folder. Unlike with [`put_tree`](Self::put_tree), the tree records
+    /// the agent's name and the files' owners.
+    ///
+    /// The new tree may be evicted at any time. To prevent that, take a [guard](Self::guard) before
+    /// this call, and hold it until you [keep](Self::keep) the tree.
     ///
     /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. `last` is
     /// the previous snapshot of the folder; without it, all files are read. With it, a file is read
@@ -152,7 +159,7 @@ impl ContentStore {
         last: Option<ContentId>,
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        Scan::of(self, source, Some(agent), last)?.finish()
+        Scan::list_source(self, source, Some(agent), last)?.finish()
     }
 
     /// Does the part of [`scan_data`](Self::scan_data) that needs the program to be
@@ -169,10 +176,10 @@ impl ContentStore {
         last: Option<ContentId>,
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
-        let mut scan = Scan::of(self, source, Some(agent), last)?;
+        let mut scan = Scan::list_source(self, source, Some(agent), last)?;
 
-        // With a start time of zero, no file gets a new stamp. A new stamp needs a sync, which
-        // would prolong the pause of the program.
+        // A file must be synced before it gets a new stamp, which would prolong the pause. Only
+        // files older than `started` get one, so we set that to zero to rule out all of them.
         scan.started = Wall(0);
         scan.captured_files = scan.capture_changes()?;
 
@@ -195,8 +202,11 @@ impl ContentStore {
         let attributes = Attributes { mode: 0o644, modified: Some(0), ..Attributes::default() };
 
         let mut tree = TreeBuilder::new(self, Class::Cached);
-        tree.push(Entry { path, attributes, kind }, None)?;
-        let (stored, _leaves) = tree.finish(None, None)?;
+        let stamp = None;
+        tree.push(Entry { path, attributes, kind }, stamp)?;
+
+        let (agent, folder_attributes) = (None, None);
+        let (stored, _leaves) = tree.finish(agent, folder_attributes)?;
         Ok(stored.content)
     }
 }
@@ -230,11 +240,11 @@ impl Scan {
         exclude: &[String],
         last: Option<ContentId>,
     ) -> Result<Self, ContentError> {
-        Self::of(store, ScanSource { exclude, ..ScanSource::new(path) }, agent, last)
+        Self::list_source(store, ScanSource { exclude, ..ScanSource::new(path) }, agent, last)
     }
 
     /// Lists the files of `source`, and finds the record of the previous scan.
-    fn of(
+    fn list_source(
         store: &ContentStore,
         source: ScanSource<'_>,
         agent: Option<&Name>,
@@ -247,13 +257,15 @@ impl Scan {
         let mut real_path = fs::canonicalize(path).map_err(with_path)?;
         let stat = Stat::at(&real_path).map_err(with_path)?;
         let extended = disk::extended_attributes(&real_path).map_err(with_path)?;
-        let attributes = Attributes { modified: None, ..attributes(&stat, extended, true) };
+        let has_owner = true;
+        let attributes = Attributes { modified: None, ..attributes(&stat, extended, has_owner) };
 
         // A single file is scanned as if it were the only entry of its folder.
         let mut single_file = None;
         if stat.kind != StatKind::Folder {
             let name = TreePath::default().join(real_path.file_name().unwrap_or_default());
-            single_file = Some(DiskEntry::new(name, stat, None));
+            let same_as = None;
+            single_file = Some(DiskEntry::new(name, stat, same_as));
             real_path.pop();
         }
 
@@ -269,6 +281,8 @@ impl Scan {
         disk_entries.retain(|file| file.stat.kind != StatKind::Special);
         let identity = folder.root().stat().map_err(with_path)?.id();
 
+        // A record with stamps lets us skip unchanged files. Without one, the last snapshot at
+        // least lets us reuse the unchanged chunks of large files.
         let stamp_file = source.stamp_file.map(StampFile::new).transpose()?;
         let record = match &stamp_file {
             Some(file) => file.record(store),
@@ -345,7 +359,8 @@ impl Scan {
             self.progress.done_bytes.store(done_bytes, Ordering::Relaxed);
 
             // Reuses a whole leaf of the previous tree if its files are unchanged and its objects
-            // are still stored.
+            // are still stored. A leaf that ended only because the tree did (it is not "closed")
+            // must still be the last one.
             if tree.is_between_leaves()
                 && let Some(leaf) = previous_record.unchanged_leaf(rest)
                 && (leaf.is_closed || leaf.stamps.len() == rest.len())
@@ -365,7 +380,7 @@ impl Scan {
                 Some(entry) if is_current && store.has_all(entry.references(), class)? => {
                     Some(entry)
                 }
-                previous => self.read(file, previous.as_ref(), &mut linked_contents)?,
+                previous => self.store_entry(file, previous.as_ref(), &mut linked_contents)?,
             };
 
             // A file that changed very recently gets no stamp, because another write within the
@@ -386,8 +401,11 @@ impl Scan {
         Ok(stamped_bytes)
     }
 
-    /// Syncs the files that get a new stamp. A write to mapped memory updates the times of a file
-    /// only if the memory page was clean, so without the sync such a write could go unnoticed.
+    /// Syncs the files that are about to get a new stamp.
+    ///
+    /// A write through `mmap` updates a file's times only if the memory page was clean. If we left
+    /// dirty pages, the program could change them without changing the stamp, and later scans would
+    /// miss the change.
     fn sync_changes(&self) -> io::Result<()> {
         let files: Vec<&DiskEntry> = self
             .disk_entries
@@ -426,7 +444,7 @@ impl Scan {
     /// Stores a file, and returns its entry; `None` if the file has vanished. `previous` is its
     /// earlier version. `linked_contents` caches the contents of large files with hard links, so
     /// that each is read once.
-    fn read(
+    fn store_entry(
         &mut self,
         file: &DiskEntry,
         previous: Option<&Entry>,
@@ -434,7 +452,8 @@ impl Scan {
     ) -> Result<Option<Entry>, ContentError> {
         let open_entry = match &mut self.captured_files {
             Some(captured_files) => {
-                // An unchanged file was not captured, and the program may have written to it since.
+                // Unchanged files were not captured. We get here for one only if its stored copy is
+                // gone. It is too late to read it from the disk, because the program has resumed.
                 let captured = captured_files.remove(&file.path).ok_or_else(|| {
                     io::Error::other("a part of the previous snapshot was lost meanwhile")
                 })?;
@@ -453,7 +472,8 @@ impl Scan {
         Ok(Some(Entry { path: file.path.clone(), attributes, kind }))
     }
 
-    /// Stores the content of the open `file` in the cheapest way; see `read` for the parameters.
+    /// Stores the content of the open `file` in the cheapest way. The parameters are those of
+    /// `store_entry`.
     fn store_source(
         &self,
         file: &DiskEntry,
@@ -496,8 +516,8 @@ impl Scan {
     fn open(&self, file: &DiskEntry) -> Result<Option<OpenEntry>, ContentError> {
         let path = self.folder.path().join(file.path.to_path());
         let kind = file.stat.kind;
-        let in_place = self.places.as_ref().and_then(|places| places.open(file));
-        let result = match (in_place, &self.proxy) {
+        let opened_outside = self.places.as_ref().and_then(|places| places.open(file));
+        let result = match (opened_outside, &self.proxy) {
             (Some(result), _) => result,
             (None, Some(proxy)) => proxy.open(&file.path, kind),
             (None, None) => OpenEntry::open(&self.folder, &file.path, kind),

@@ -4,6 +4,9 @@
 //! through the two lists side by side, like a merge. It leaves a *record* with a *stamp* for each
 //! file, which is a hash of the file's metadata. The next update need not read a file whose stamp
 //! is unchanged.
+//!
+//! The tree's entries come in pages called *leaves*. If a leaf is the same as in the record, and
+//! all its stamps match, it is skipped as a whole.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -42,11 +45,12 @@ struct Update<'a> {
     disk_entries: &'a [DiskEntry],
     /// Reader of the record of the previous update.
     record_reader: RecordReader<'a>,
+    /// Validator that rejects paths which could lead out of the folder.
     check: PathCheck,
     /// Folders of the tree that were visited so far, including the root.
     folders: BTreeMap<TreePath, PendingAttributes>,
-    /// Entries that were written, or are not known to be durable. For a hard link, the value is the
-    /// first path of its file.
+    /// Entries that `finish` has to sync. For a hard link, the value is the path that it links to,
+    /// which goes into its stamp. For all other entries it is `None`.
     unsynced: BTreeMap<TreePath, Option<TreePath>>,
     /// Leaves that were visited so far, which become the record of this update.
     leaves: Vec<RecordedLeaf>,
@@ -97,6 +101,9 @@ impl ContentStore {
         covey_os::mount::check_none_in(folder.path())?;
 
         let stat = folder.root().stat()?;
+
+        // Only a record from an earlier update will do. A scan's record does not show that all
+        // files are synced.
         let record = self.record(stat.id()).filter(|record| record.is_written).unwrap_or_default();
         let disk_entries = walk::walk(folder, &[])?;
         let mode = root.folder.as_ref().map_or(stat.mode, |attributes| attributes.mode);
@@ -128,6 +135,8 @@ impl ContentStore {
                 update.write_leaf(leaf)?;
             }
         }
+
+        // Whatever remains on the disk sorts after the tree's last entry, and is deleted too.
         update.remove_before(None)?;
 
         // The folder itself is in no leaf. It needs a sync if it has changed, or if no earlier
@@ -172,19 +181,19 @@ impl ContentStore {
 
         // The old content shows which chunks the file has. Without it, the file must be read.
         let mut chunks = self.chunks(list)?;
-        let mut present_chunks = match old_content {
+        let mut chunks_on_disk = match old_content {
             Some(FileContent::Parts(old_list)) => self.chunks(old_list).ok(),
             Some(FileContent::Inline(_)) | None => None,
         };
-        if present_chunks.is_none()
+        if chunks_on_disk.is_none()
             && let Ok(file) = disk::open_file(place)
         {
-            present_chunks = matching_chunks(&file, &chunks).ok();
+            chunks_on_disk = matching_chunks(&file, &chunks).ok();
         }
-        let Some(present_chunks) = present_chunks else { return Ok(false) };
+        let Some(chunks_on_disk) = chunks_on_disk else { return Ok(false) };
 
-        let present_chunks = BTreeSet::from_iter(present_chunks);
-        chunks.retain(|chunk| !present_chunks.contains(chunk));
+        let chunks_on_disk = BTreeSet::from_iter(chunks_on_disk);
+        chunks.retain(|chunk| !chunks_on_disk.contains(chunk));
         if chunks.is_empty() && stat.size == list.size() {
             return Ok(true);
         }
@@ -229,8 +238,8 @@ impl Update<'_> {
 
         for entry in &entries {
             self.remove_before(Some(&entry.path))?;
-            // Checks that the path leads only through folders of the tree, which are real folders
-            // on the disk by now (O4).
+            // Every parent must be a folder of the tree. We have already made those real folders on
+            // the disk, so the write cannot escape through a link (invariant O4 in the crate docs).
             self.check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
 
             let file = match self.disk_entries {
@@ -346,10 +355,10 @@ impl Update<'_> {
         Ok(())
     }
 
-    /// Returns the place and the metadata of the source of a hard link. Returns `None`
-    /// unless `path` is a regular file of the tree that sorts before the link at `next`.
-    fn find_link_source(&self, path: &TreePath, next: &TreePath) -> Option<(Place, Stat)> {
-        let is_inside = path < next && path.is_valid() && self.folders.contains_key(&path.parent());
+    /// Finds the file at `path`, so that `link` can be made a hard link to it. Returns `None`
+    /// unless it is a regular file of the tree that sorts before `link`, and so is up to date.
+    fn find_link_source(&self, path: &TreePath, link: &TreePath) -> Option<(Place, Stat)> {
+        let is_inside = path < link && path.is_valid() && self.folders.contains_key(&path.parent());
         if !is_inside {
             return None;
         }
@@ -424,7 +433,8 @@ impl Update<'_> {
                 && let Some(leaf) = self.leaves.get_mut(position.leaf)
                 && let Some(stamp) = leaf.stamps.get_mut(position.entry)
             {
-                // Where times count whole seconds, a write that follows soon may keep the stamp.
+                // Some file systems store times in whole seconds. There, a write right after ours
+                // could leave the stamp unchanged, so we record none for a recently changed file.
                 let has_subsecond_time =
                     file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
                 let is_reliable = has_subsecond_time || file.is_older_than(started);
@@ -437,7 +447,8 @@ impl Update<'_> {
         }
 
         disk::sync_paths(self.folder.path(), &paths)?;
-        // Ensures that any write after this call changes the stamp of its file.
+        // Wait for the file system's clock to tick, so that any write after this call gets a later
+        // time, and thus changes the file's stamp.
         thread::sleep(TIME_RESOLUTION);
         Ok(self.leaves)
     }

@@ -1,4 +1,4 @@
-//! Compares and combines parts of trees, with one leaf of each in memory.
+//! Compares and combines trees, loading only one leaf (a page of entries) of each at a time.
 //!
 //! The entries of every tree are sorted by path. Two cursors can therefore advance through two
 //! trees side by side, as in a merge, however large the trees are.
@@ -18,7 +18,7 @@ use crate::{
     path::TreePath,
 };
 
-/// Reader of the entries of some leaves. It refuses invalid and repeated paths.
+/// Cursor over the entries in selected leaves of a tree. It fails on an invalid or repeated path.
 pub(super) struct EntryCursor<'a> {
     store: &'a ContentStore,
     tree: ContentId,
@@ -112,11 +112,11 @@ impl ContentStore {
         Ok(self.entry_at(tree, &TreePath::from_path(path)?)?.is_some())
     }
 
-    /// Returns the tree `base` with `paths` as they are in `source`. Without a `source`, the paths
-    /// are removed.
+    /// Returns a copy of the tree `base` in which `paths` are taken from the tree `source`. Without
+    /// a `source`, these paths are removed.
     ///
-    /// The result is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before
-    /// this call.
+    /// The new tree may be evicted at any time. To prevent that, take a [guard](Self::guard) before
+    /// this call, and hold it until you [keep](Self::keep) the tree.
     ///
     /// # Errors
     ///
@@ -138,7 +138,7 @@ impl ContentStore {
         let mut base_entries = EntryCursor::new(self, base, |first, next| {
             scope_of(first).is_none() || scope_of(first) != next.and_then(scope_of)
         })?;
-        // Without a source, this cursor selects no leaves.
+        // Without a source we need an empty cursor, so we open one on `base` that selects nothing.
         let mut source_entries =
             EntryCursor::new(self, source.unwrap_or(base), |_, _| source.is_some())?;
 
@@ -149,7 +149,8 @@ impl ContentStore {
 
             let chosen = if scope_of(&path).is_some() { in_source } else { in_base };
             if let Some(entry) = chosen {
-                tree.push(entry, None)?;
+                let stamp = None;
+                tree.push(entry, stamp)?;
             }
         }
 
@@ -166,8 +167,8 @@ impl ContentStore {
         EntryCursor::around(self, tree, path)?.take(path)
     }
 
-    /// Passes each path at or below `scope` in which two trees differ to `visitor`, with the
-    /// entries of both. Leaves that the trees share are not read.
+    /// Calls `visitor` for each path at or below `scope` where two trees differ, with the old and
+    /// the new entry (`None` if a tree lacks the path). Leaves that the trees share are not read.
     pub(crate) fn visit_differences(
         &self,
         [old_tree, new_tree]: [ContentId; 2],

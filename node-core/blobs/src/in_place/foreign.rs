@@ -1,8 +1,9 @@
-//! Tells the traces of an interrupted update from files that other programs have written since.
+//! Checks whether another program has changed a user's folder since a restore was interrupted.
 //!
-//! An update that stops halfway leaves files of both of its trees, and perhaps partly written
-//! files. All of these can be overwritten without loss. Any other difference is *foreign*: another
-//! program has made it, and neither tree contains it.
+//! A restore that stops halfway leaves a mix of old files, new files and perhaps partly written
+//! files. Both versions are in the store, so we can safely overwrite all of these to finish or undo
+//! the restore. Any other difference is *foreign*: another program made it afterwards, and
+//! overwriting it would lose data.
 
 use std::io::{self, Read};
 
@@ -16,8 +17,10 @@ use crate::{
 };
 
 impl PlaceUpdate<'_> {
-    /// Returns `true` if this update would undo a change that no interrupted write between the
-    /// target and the tree `other` explains.
+    /// Returns `true` if this update would overwrite a change that another program has made.
+    ///
+    /// The interrupted restore was going from `other` to `self.target`, or the other way round.
+    /// `self.present` is a scan of what is on the disk now.
     ///
     /// # Errors
     ///
@@ -28,10 +31,10 @@ impl PlaceUpdate<'_> {
         let mut other_entries = EntryCursor::around(self.store, other, &top)?;
         let mut is_found = false;
 
-        self.store.visit_differences(trees, &top, |path, present, target| {
+        self.store.visit_differences(trees, &top, |path, on_disk, target| {
             if !is_found && self.places.iter().any(|place| place.may_write(path)) {
                 let other_entry = other_entries.take(path)?;
-                is_found = !self.stems_from(present, target, other_entry.as_ref());
+                is_found = !self.is_left_by_restore(on_disk, target, other_entry.as_ref());
             }
             Ok(())
         })?;
@@ -39,28 +42,28 @@ impl PlaceUpdate<'_> {
         Ok(is_found)
     }
 
-    /// Returns `true` if an interrupted write between the entries `first` and `second` could have
-    /// left `present` behind. `None` stands for a path without an entry.
-    fn stems_from(
+    /// Returns `true` if an interrupted restore between the versions `first` and `second` could
+    /// have left `on_disk` behind. `None` means that there is no entry at the path.
+    fn is_left_by_restore(
         &self,
-        present: Option<&Entry>,
+        on_disk: Option<&Entry>,
         first: Option<&Entry>,
         second: Option<&Entry>,
     ) -> bool {
-        // An update touches only the paths in which its trees differ. It may delete such an entry
-        // before it creates the replacement.
+        // A restore may delete an entry before it creates the replacement. That explains a missing
+        // entry, but only if the versions differ, because it touches no other paths.
         let is_written = first != second;
-        let Some(present) = present else { return is_written };
+        let Some(on_disk) = on_disk else { return is_written };
 
-        // The kind includes the bytes of a file and the target of a link.
-        let equals_a_source =
-            [first, second].iter().flatten().any(|source| source.kind == present.kind);
-        if present.kind == EntryKind::Folder || equals_a_source {
+        // Comparing `kind` also compares a file's bytes and a link's target.
+        let equals_a_version =
+            [first, second].iter().flatten().any(|version| version.kind == on_disk.kind);
+        if on_disk.kind == EntryKind::Folder || equals_a_version {
             return true;
         }
 
-        // A file may differ from its source only in its hard links.
-        let Some(content) = present.content() else { return false };
+        // `kind` also records hard links, but a file with the right bytes is good enough.
+        let Some(content) = on_disk.content() else { return false };
         let first_content = first.and_then(Entry::content);
         let second_content = second.and_then(Entry::content);
         if first_content == Some(content) || second_content == Some(content) {

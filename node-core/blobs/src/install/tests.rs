@@ -69,6 +69,19 @@ fn data_that_is_sent_back_outlasts_a_rollback_and_its_omission() {
 }
 
 #[test]
+fn sent_folder_replaces_an_installed_file_but_no_data() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("db"), "rows").unwrap();
+    install(folder.path(), &[("app", "1"), ("db", "rows")]);
+    let folders = [("app/main", "2"), ("db/seed", "2")];
+
+    assert_eq!(install(folder.path(), &folders), Some("db".into()));
+    install(folder.path(), &folders);
+
+    assert_eq!(["app/main", "db"].map(|name| read(folder.path(), name)), ["2", "rows"]);
+}
+
+#[test]
 fn interrupted_update_is_completed() {
     let [folder, sent] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     install(folder.path(), &[("app", "1")]);

@@ -1,4 +1,4 @@
-//! Measures the room that a scan needs, without storing anything.
+//! Estimates how much space a snapshot would add to the store, without storing anything.
 //!
 //! Changed files are cut into chunks as in a real scan, and the chunks that the store lacks are
 //! added up. The result is an estimate, because the overhead of pages is not counted.
@@ -19,8 +19,8 @@ use crate::{
 };
 
 impl ContentStore {
-    /// Returns the bytes of files that [`scan_data`](Self::scan_data) would add to
-    /// the store. Stops reading once they exceed `limit`.
+    /// Returns how many bytes [`scan_data`](Self::scan_data) would add to the store. `last` is the
+    /// previous snapshot. Stops reading once the count exceeds `limit`.
     ///
     /// # Errors
     ///
@@ -31,7 +31,8 @@ impl ContentStore {
         last: Option<ContentId>,
         limit: u64,
     ) -> Result<u64, ContentError> {
-        let scan = Scan::of(self, source, None, last)?;
+        let agent = None;
+        let scan = Scan::list_source(self, source, agent, last)?;
         let mut reader = RecordReader::new(self, &scan.previous_record);
         let mut new_chunks = BTreeSet::new();
         let mut size = 0;

@@ -1,8 +1,12 @@
 //! Performs requests for files outside of the node's folder, in the node or in its proxy.
 //!
-//! This code may have the rights of `root` while other programs change the same folders. Paths are
-//! therefore opened name by name, and no name may be a link (O6). Each operation on a place (a
-//! folder or file that counts as part of a data folder) first checks that it was not replaced.
+//! This code may run as `root` while other programs change the same folders. One of them could swap
+//! a folder for a symbolic link, to make us read or write somewhere else. So we open paths one
+//! component at a time, and refuse all links (invariant O6 in the crate docs).
+//!
+//! A *place* (`OutsidePlace`) is a user's folder or file that counts as part of an agent's data
+//! folder; its `key` is its path in snapshots. The type `disk::Place` is something else: a name in
+//! an open folder, which this file calls an *entry*.
 
 use std::{
     collections::BTreeSet,
@@ -29,17 +33,18 @@ use crate::{
     walk::{self, DiskEntry},
 };
 
-/// Flags of each opening. A pipe in place of a file must not block.
+/// Flags for every `openat`. Without `NONBLOCK`, we would hang if a file was swapped for a pipe.
 const SAFE_FLAGS: OFlags = OFlags::NOFOLLOW.union(OFlags::NONBLOCK).union(OFlags::CLOEXEC);
 
-/// Place whose identity was checked.
+/// Place that is open, and was checked to be the same folder or file as when it was probed.
 pub(super) struct OpenPlace<'a> {
     pub(super) place: &'a OutsidePlace,
     /// The folder itself, or the folder that contains a single file.
     folder: File,
 }
 
-/// Performs a request below the open `root` of the computer.
+/// Performs a request, and returns the response with the file that it opened, if any. `root` is the
+/// node's file descriptor for `/`.
 pub(crate) fn perform(
     root: &File,
     request: OutsideRequest,
@@ -68,7 +73,8 @@ pub(crate) fn perform(
 }
 
 impl<'a> OpenPlace<'a> {
-    /// Opens a place. No error has the kind `NotFound`, which a scan takes for a deleted file.
+    /// Opens a place. Errors lose their kind, because `NotFound` would tell a scan that a file was
+    /// deleted, when in fact the whole place is unavailable.
     fn open(root: &File, place: &'a OutsidePlace) -> io::Result<Self> {
         Self::open_unless_replaced(root, place)
             .map_err(|error| io::Error::other(format!("{}: {error}", place.path().display())))
@@ -95,7 +101,7 @@ impl<'a> OpenPlace<'a> {
         Ok(open_place)
     }
 
-    /// Returns the entry at a path of the tree.
+    /// Finds the entry on the disk for a path in the snapshot. Fails if it is outside the place.
     pub(super) fn entry(&self, path: &TreePath) -> io::Result<Place> {
         if !path.is_valid() {
             return Err(io::Error::other(path.to_error()));
@@ -118,8 +124,8 @@ impl<'a> OpenPlace<'a> {
         Ok(Place { path: self.place.on_disk(path), ..entry })
     }
 
-    /// Refuses an entry on a file system that was mounted after the place was located. Linux before
-    /// 5.8 reports no mount ids.
+    /// Refuses an entry on a disk that was mounted inside the place after we listed the mounts.
+    /// Linux before 5.8 reports no mount ids, so the check always passes there.
     #[cfg(target_os = "linux")]
     pub(super) fn check_same_mount(&self, entry: &Place) -> io::Result<()> {
         // An entry that does not exist yet will be created on the mount of its parent.
@@ -180,7 +186,8 @@ impl<'a> OpenPlace<'a> {
     /// Lists the place, beginning with itself.
     fn walk(&self, exclude: &[String]) -> io::Result<Vec<DiskEntry>> {
         let key = &self.place.key;
-        let mut entries = vec![DiskEntry::new(key.clone(), self.entry(key)?.stat()?, None)];
+        let same_as = None;
+        let mut entries = vec![DiskEntry::new(key.clone(), self.entry(key)?.stat()?, same_as)];
 
         if self.place.probe.kind == PathKind::Folder {
             let handle = FolderHandle::from_file(self.folder.try_clone()?, self.place.path());
@@ -191,7 +198,7 @@ impl<'a> OpenPlace<'a> {
         Ok(entries)
     }
 
-    /// Fails if a process has a writable file of the place open for writing, according to `/proc`.
+    /// Fails if `/proc` shows that a process is writing to a file that a restore may overwrite.
     fn check_unused(&self, root: &File) -> io::Result<()> {
         let mut files = self.walk(&[])?;
         files.retain(|file| file.stat.kind == StatKind::File && self.place.may_write(&file.path));
@@ -235,7 +242,7 @@ impl<'a> OpenPlace<'a> {
     }
 }
 
-/// Returns the id of the mount that has `name` in `folder`; `None` if the entry cannot be examined.
+/// Returns the mount id of the entry `name` in `folder`; `None` if it cannot be examined.
 #[cfg(target_os = "linux")]
 fn mount_id(folder: impl AsFd, name: &Path) -> Option<u64> {
     use rustix::fs::{AtFlags, StatxFlags, statx};
@@ -253,7 +260,7 @@ pub(super) fn open_name(folder: impl AsFd, name: &Path, flags: OFlags) -> io::Re
     }
 }
 
-/// Opens the folder `path` below `start`.
+/// Opens the folder `path` below `start` one component at a time, refusing links and `..`.
 pub(super) fn descend(start: &File, path: &Path) -> io::Result<File> {
     let mut folder = start.try_clone()?;
     for part in path.components() {

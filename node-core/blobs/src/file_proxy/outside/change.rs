@@ -1,9 +1,13 @@
 //! Changes single entries of a place: a user's folder or file that counts as part of a data folder.
 //!
-//! These are the steps of a restore in place. An entry is deleted or overwritten only if it is
-//! still in the state that the last scan saved; an unknown entry in the way is renamed (O6).
-//! Contents and attributes change through open files, so a link that another program swaps in for
-//! an entry is never followed.
+//! These are the steps that restore a snapshot directly into the user's folder. They must never
+//! destroy data that no snapshot has (invariant O6 in the crate docs). So an entry is deleted or
+//! overwritten only if it is unchanged since the last scan, and an unknown entry that is in the way
+//! is renamed.
+//!
+//! Contents and attributes are changed through file descriptors, so we never follow a link that
+//! another program swaps in. Despite its name, the type `Place` is just one entry's location: a
+//! name in an open folder.
 
 use std::{
     fs::{File, Permissions},
@@ -26,10 +30,10 @@ use crate::{
     path::{Bytes, TreePath},
 };
 
-/// Number of names that are tried for an entry that is in the way.
+/// Highest `N` that is tried when an entry is renamed to `<name>.before-restore-<N>`.
 const MAX_ASIDE_NAMES: u32 = 100;
 
-/// Applies a change, and returns the file that it opens.
+/// Applies a change. For `Patch` and `CreateFile`, returns the open file for the caller to write.
 pub(super) fn apply(
     open: &OpenPlace<'_>,
     path: &TreePath,
@@ -39,7 +43,8 @@ pub(super) fn apply(
         return Err(io::Error::other("Covey may not write there"));
     }
 
-    // The top of the place may be modified, but never deleted or replaced.
+    // The place's own folder or file (at `key`) may be modified, but never deleted or replaced. A
+    // restore tries that only if it could not patch the file, so the error gives those causes.
     let keeps_inode = matches!(
         change,
         EntryChange::Patch(_) | EntryChange::SetAttributes(_) | EntryChange::SetFolderAttributes(_)
@@ -55,18 +60,18 @@ pub(super) fn apply(
     match change {
         EntryChange::Patch(saved) => return open_to_patch(&entry, saved),
         EntryChange::CreateFile => {
-            make_way(&entry)?;
+            rename_if_exists(&entry)?;
             return Ok(Some(create(&entry)?));
         }
         EntryChange::Remove(saved) => remove(&entry, saved)?,
         EntryChange::CreateFolder => {
             if !entry.stat().is_ok_and(|stat| stat.kind == StatKind::Folder) {
-                make_way(&entry)?;
+                rename_if_exists(&entry)?;
                 rustix::fs::mkdirat(&*entry.parent, &entry.name, Mode::RWXU)?;
             }
         }
         EntryChange::CreateLink(target) => {
-            make_way(&entry)?;
+            rename_if_exists(&entry)?;
             disk::link(&target, &entry)?;
         }
         EntryChange::CreateHardLink(source) => {
@@ -74,7 +79,7 @@ pub(super) fn apply(
             if source.stat()?.kind != StatKind::File {
                 return Err(io::Error::other("the source of its hard link is no file"));
             }
-            make_way(&entry)?;
+            rename_if_exists(&entry)?;
             entry.create_hard_link(&source)?;
         }
         EntryChange::SetAttributes(attributes) => {
@@ -88,7 +93,8 @@ pub(super) fn apply(
     Ok(None)
 }
 
-/// Opens a regular file for writing. A new one is private to the owner of its folder.
+/// Opens a regular file for writing. A missing file is created with its folder's owner, and only
+/// that user may access it.
 pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
     if let Some(stat) = unless_vanished(entry.stat())? {
         if stat.kind != StatKind::File {
@@ -106,7 +112,7 @@ pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
     let owner = Stat::from_metadata(&entry.parent.dir_metadata()?).inode.map(|inode| inode.owner);
     let user = owner.map(|owner| owner.user);
     let group = owner.map(|owner| owner.group);
-    if_supported(fchown(&file, user, group))?;
+    ignore_unsupported(fchown(&file, user, group))?;
 
     Ok(file)
 }
@@ -158,7 +164,7 @@ fn open_to_patch(entry: &Place, saved: SavedState) -> io::Result<Option<File>> {
     let stat = stat_of(&file)?;
     check_saved(&stat, saved)?;
 
-    // Another hard link may lie outside of the place.
+    // Writing would also change the file's other hard links, which may lie outside the place.
     if stat.has_hard_links() {
         return Ok(None);
     }
@@ -187,9 +193,11 @@ fn check_saved(stat: &Stat, saved: SavedState) -> io::Result<()> {
     }
 }
 
-/// Renames an entry that is in the way of a new one. Saved entries have been removed by now, so no
-/// snapshot has this entry, and it must not be deleted.
-fn make_way(entry: &Place) -> io::Result<()> {
+/// Renames whatever is at `entry`, so that a new entry can be created there.
+///
+/// The restore has already removed the saved entries that it replaces. Anything still in the way is
+/// therefore in no snapshot, and deleting it would lose it for good.
+fn rename_if_exists(entry: &Place) -> io::Result<()> {
     if unless_vanished(entry.stat())?.is_none() {
         return Ok(());
     }
@@ -209,7 +217,7 @@ fn make_way(entry: &Place) -> io::Result<()> {
 fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::Result<()> {
     if entry.stat()?.kind == StatKind::Link {
         if let Some(owner) = attributes.owner {
-            if_supported(disk::change_owner(entry, owner))?;
+            ignore_unsupported(disk::change_owner(entry, owner))?;
         }
         return Ok(());
     }
@@ -221,21 +229,21 @@ fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::
     }
 
     // The owner comes first, because changing it clears the setuid and setgid bits.
-    let present_owner = stat.inode.map(|inode| inode.owner);
+    let current_owner = stat.inode.map(|inode| inode.owner);
     if let Some(owner) = attributes.owner
-        && Some(owner) != present_owner
+        && Some(owner) != current_owner
     {
-        if_supported(fchown(&file, Some(owner.user), Some(owner.group)))?;
+        ignore_unsupported(fchown(&file, Some(owner.user), Some(owner.group)))?;
     }
 
-    let present_extended = disk::extended_attributes(&entry.pinned_path())?;
-    set_extended(&file, &present_extended, &attributes.extended)?;
-    if_supported(file.set_permissions(Permissions::from_mode(attributes.mode & 0o7777)))?;
+    let current_extended = disk::extended_attributes(&entry.pinned_path())?;
+    set_extended(&file, &current_extended, &attributes.extended)?;
+    ignore_unsupported(file.set_permissions(Permissions::from_mode(attributes.mode & 0o7777)))?;
 
     if let Some(modified) = attributes.modified
         && let Ok(nanos) = u64::try_from(modified)
     {
-        if_supported(file.set_modified(UNIX_EPOCH + Duration::from_nanos(nanos)))?;
+        ignore_unsupported(file.set_modified(UNIX_EPOCH + Duration::from_nanos(nanos)))?;
     }
 
     Ok(())
@@ -244,27 +252,28 @@ fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::
 /// Sets the extended attributes, except those that confer privileges, such as file capabilities.
 fn set_extended(
     file: &File,
-    present: &[(Bytes, Bytes)],
+    current: &[(Bytes, Bytes)],
     desired: &[(Bytes, Bytes)],
 ) -> io::Result<()> {
-    // Removing capabilities needs a special right, but any `chown` clears them too.
-    if has_capabilities(present) && !has_capabilities(desired) {
+    // Removing capabilities needs a special right. But any `chown` clears them too, even this one,
+    // which changes neither the user nor the group.
+    if has_capabilities(current) && !has_capabilities(desired) {
         fchown(file, None, None)?;
     }
 
-    for attribute in present {
+    for attribute in current {
         let (Bytes(name), _) = attribute;
         if !is_privileged(name) && !desired.contains(attribute) {
             let result = rustix::fs::fremovexattr(file, name.as_slice());
-            if_supported(result.map_err(io::Error::from))?;
+            ignore_unsupported(result.map_err(io::Error::from))?;
         }
     }
 
     for attribute in desired {
         let (Bytes(name), Bytes(value)) = attribute;
-        if !is_privileged(name) && !present.contains(attribute) {
+        if !is_privileged(name) && !current.contains(attribute) {
             let result = rustix::fs::fsetxattr(file, name.as_slice(), value, XattrFlags::empty());
-            if_supported(result.map_err(io::Error::from))?;
+            ignore_unsupported(result.map_err(io::Error::from))?;
         }
     }
 
@@ -281,7 +290,7 @@ fn is_privileged(attribute_name: &[u8]) -> bool {
 
 /// Ignores the error for an attribute that the file system (such as exFAT) or the user namespace
 /// does not support.
-fn if_supported(result: io::Result<()>) -> io::Result<()> {
+fn ignore_unsupported(result: io::Result<()>) -> io::Result<()> {
     use ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
 
     match result {
