@@ -1,4 +1,4 @@
-//! Events after a position, for subscribers.
+//! Lets a subscriber follow the stored events, like `tail -f`, from the position it has reached.
 //!
 //! Every node numbers its own events, and is called their *origin*. A subscriber's position
 //! therefore has one number per origin, and a page merges the logs of all origins. Events that were
@@ -96,13 +96,13 @@ const MAX_BATCH_BYTES: usize = 4 * 1024 * 1024;
 
 /// Returns the position after the newest events.
 pub(super) async fn end(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
-    let ranges = extents(pool).await?;
+    let ranges = stored_ranges(pool).await?;
     Ok(ranges.into_iter().map(|range| (range.node, range.last)).collect())
 }
 
 /// Returns the position before the oldest events.
 pub(super) async fn start(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
-    let ranges = extents(pool).await?;
+    let ranges = stored_ranges(pool).await?;
     Ok(ranges.into_iter().map(|range| (range.node, range.first.saturating_sub(1))).collect())
 }
 
@@ -116,23 +116,23 @@ pub(super) async fn follow(
 
     // Load the next events of each origin.
     let mut events_by_origin: BTreeMap<NodeId, Vec<Arc<EventRecord>>> = BTreeMap::new();
-    for range in extents(pool).await? {
-        let last = position.last(range.node);
-        if range.last <= last {
+    for range in stored_ranges(pool).await? {
+        let last_seen = position.last(range.node);
+        if range.last <= last_seen {
             continue;
         }
 
-        let events = load_after(pool, range.id, last, limit).await?;
-        if events.is_empty() && range.first > last + 1 {
+        let events = load_after(pool, range.id, last_seen, limit).await?;
+        if events.is_empty() && range.first > last_seen + 1 {
             // All events that the subscriber lacks have been deleted.
-            page.skip(range.node, last + 1, range.first - 1);
+            page.skip(range.node, last_seen + 1, range.first - 1);
         } else {
             // In reverse, so that the next event is cheap to take from the end.
             events_by_origin.insert(range.node, events.into_iter().rev().collect());
         }
     }
 
-    // Merge them by stamp until the page is full.
+    // Merge them by timestamp until the page is full.
     let mut size = 0;
     while let Some(event) = pop_earliest(&mut events_by_origin) {
         size += event.weight();
@@ -162,7 +162,7 @@ impl FollowPage {
     }
 }
 
-/// Takes the earliest of the next events of all nodes.
+/// Compares each origin's next event, which is last in its list, and takes the earliest.
 fn pop_earliest(
     events_by_origin: &mut BTreeMap<NodeId, Vec<Arc<EventRecord>>>,
 ) -> Option<Arc<EventRecord>> {
@@ -184,7 +184,7 @@ struct StoredRange {
 }
 
 /// Returns the range of stored events of each node.
-async fn extents(pool: &SqlitePool) -> Result<Vec<StoredRange>, EventReadError> {
+async fn stored_ranges(pool: &SqlitePool) -> Result<Vec<StoredRange>, EventReadError> {
     let rows: Vec<(i64, Vec<u8>, i64, i64)> =
         sql::query_as("SELECT id, node, first, last FROM node").fetch_all(pool).await?;
 

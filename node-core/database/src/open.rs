@@ -50,7 +50,7 @@ const MAX_LOG_BYTES: &str = "67108864";
 /// Delay of the check for damage, which lets a starting node read its other data first.
 const CHECK_DELAY: Duration = Duration::from_secs(5);
 
-/// End of the stored events.
+/// One of the two ends of the stored events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Edge {
     /// Before the oldest events.
@@ -70,8 +70,9 @@ pub struct Store {
     path: Arc<Path>,
     /// Number of commits that contained events.
     commits: watch::Receiver<u64>,
+    /// Why writes currently fail; `None` while they succeed.
     fault: watch::Receiver<Option<StoreFault>>,
-    /// Search for damage after the start.
+    /// Background task that checks the events for damage. It is aborted with the last handle.
     _check: Arc<Task>,
 }
 
@@ -99,7 +100,9 @@ impl Store {
     ) -> Result<(Self, StoredState), StoreError> {
         let sql_error = |source| StoreError::from_sql(path, source);
 
-        // The first checks only read, so that a refused database is left unchanged (S4).
+        // The first checks only read, so that a damaged or incompatible database is left unchanged.
+        // They use the recovery file, which lies beside the database and records how far it had
+        // got.
         let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
         check_existing(path, &recovery_file).await?;
 
@@ -107,10 +110,10 @@ impl Store {
         schema::migrate(&mut connection, path).await?;
         integrity::check_all_but_events(&mut connection, path).await?;
 
-        // A database that replaces a quarantined one starts with the data of the recovery file.
+        // If a damaged database was moved aside, the new one starts with the recovery file's data.
         recovery_file.fill(&mut connection).await.map_err(sql_error)?;
         let stored_state = load(&mut connection, path).await?;
-        recovery_file.compare(path, &stored_state)?;
+        recovery_file.verify_and_adopt(path, &stored_state)?;
         let ids = Ids::load(&mut connection).await.map_err(sql_error)?;
 
         let readers = SqlitePoolOptions::new()
@@ -138,11 +141,11 @@ impl Store {
         Ok((store, stored_state))
     }
 
-    /// Starts the next incarnation, and returns its number. The number is on disk by then, and was
-    /// never issued before.
+    /// Issues the next *incarnation*, the number that identifies this start of the node. On return
+    /// the number is on disk, and it was never issued before.
     ///
-    /// The number is at least `now` in milliseconds, because a disk that was restored from an image
-    /// has forgotten its latest numbers, and members ignore a node that repeats one.
+    /// Members ignore a node that repeats a number, and a disk restored from an image has forgotten
+    /// its latest numbers. The number is therefore at least `now` in milliseconds.
     ///
     /// # Errors
     ///
@@ -159,8 +162,8 @@ impl Store {
             .map_err(|source| StoreError::from_sql(&self.path, source))
     }
 
-    /// Queues records for an atomic write after those queued before; a [`StoreEvent`] reports the
-    /// outcome.
+    /// Queues records to be written atomically, after all records queued earlier. The outcome is
+    /// reported as a [`StoreEvent`] with the same `ticket`.
     ///
     /// Waits while the queue is full, but never for the receiver of the `StoreEvent`s.
     pub async fn append(&self, ticket: Ticket, records: Vec<StoreRecord>) {
@@ -353,8 +356,8 @@ pub(super) fn writer_options(path: &Path) -> SqliteConnectOptions {
         .pragma("journal_size_limit", MAX_LOG_BYTES)
 }
 
-/// Checks a database before any write. A database of another format stays untouched, and one that
-/// lost its content is not silently started empty. Unreadable content is reported later.
+/// Checks an existing database without writing to it. Fails if it has an unsupported format, or if
+/// the recovery file shows that it has lost data. Damaged rows are left for `load` to report.
 pub(super) async fn check_existing(
     path: &Path,
     recovery_file: &RecoveryFileWriter,

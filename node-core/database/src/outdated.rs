@@ -23,7 +23,7 @@ const PAGE_SIZE_OFFSET: usize = 8;
 /// Length of the header before each page in the log, which begins with the number of the page.
 const FRAME_HEADER_LEN: usize = 24;
 
-/// Returns the format of the database at `path` if it is older than all that this version reads.
+/// Returns the format version of the database at `path`, if it is too old for this Covey to read.
 ///
 /// A missing or damaged database yields `None`, and is left to [`Store::open`](crate::Store::open).
 #[must_use]
@@ -52,7 +52,8 @@ fn format_in_log(path: &Path) -> Option<i64> {
 
     let mut format = None;
     for frame in log.get(LOG_HEADER_LEN..)?.chunks_exact(frame_len) {
-        let is_first_page = number_at(frame, 0) == Some(1);
+        let page_number = number_at(frame, 0);
+        let is_first_page = page_number == Some(1);
         if is_first_page {
             let page = frame.get(FRAME_HEADER_LEN..)?;
             format = format.max(format_in_page(page));

@@ -1,4 +1,5 @@
-//! Quarantine of a damaged database, or of a database of a later version, while no node uses it.
+//! Quarantines a database that is damaged, or that a newer Covey wrote. The node must not be
+//! running.
 //!
 //! A *quarantine* moves the files aside, so that the next start creates an empty database, which
 //! the other members refill. The recovery file stays, and keeps the node a member of its cluster.
@@ -65,8 +66,11 @@ pub enum QuarantineDatabaseError {
 /// Renames the damaged database of node `own_id` at `path`, so that the next start creates an empty
 /// one.
 ///
-/// Deletes the oldest quarantined databases. If the recovery file is lost too, the next incarnation
-/// and event numbers are derived from `now`. They exceed all earlier numbers, because no node
+/// Also deletes the oldest quarantined databases.
+///
+/// A node numbers its starts (*incarnations*) and its events, and must never repeat a number. The
+/// recovery file normally knows where to continue. If it is lost too, the numbers continue at `now`
+/// in milliseconds and microseconds respectively. That exceeds all earlier numbers, because no node
 /// starts every millisecond or records a million events per second.
 ///
 /// # Errors
@@ -77,7 +81,7 @@ pub async fn quarantine_database(
     own_id: NodeId,
     now: Wall,
 ) -> Result<QuarantinedDatabase, QuarantineDatabaseError> {
-    match examine(path, own_id).await {
+    match check_for_damage(path, own_id).await {
         Ok(()) => return Err(QuarantineDatabaseError::NotDamaged),
         Err(StoreError::Damaged { .. }) => {}
         Err(error) => return Err(error.into()),
@@ -101,14 +105,15 @@ pub async fn quarantine_database(
     #[cfg(windows)]
     wait_until_closed(path).await;
 
-    // The recovery file is marked first, because a missing database is refused without that mark.
+    // Record the quarantine before moving the database. Otherwise, after a crash in between, the
+    // node would find its database missing without explanation, and refuse to start.
     RecoveryFile { is_quarantined: true, ..recovery }.write(&recovery_path)?;
     let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
     let was_moved = rename(path, &quarantine_path)?;
     for companion in COMPANION_SUFFIXES {
         rename(&with_suffix(path, companion), &with_suffix(&quarantine_path, companion))?;
     }
-    delete_oldest(path)?;
+    delete_oldest(path, &quarantine_path)?;
 
     Ok(QuarantinedDatabase {
         path: if was_moved { Some(quarantine_path) } else { None },
@@ -159,13 +164,14 @@ pub async fn quarantine_later_stores(
     Ok(())
 }
 
-/// Waits up to five seconds until no handle of a database is open, because Windows moves no open
-/// database. A dropped connection closes its file in the background.
+/// Waits up to five seconds until nobody has the database open, because Windows cannot move an open
+/// file. The connections that checked it close in the background after they are dropped.
 #[cfg(windows)]
 async fn wait_until_closed(path: &Path) {
     use std::{os::windows::fs::OpenOptionsExt as _, time::Duration};
 
     for _ in 0..500 {
+        // Share mode 0 asks for exclusive access, which fails while another handle is open.
         if !path.exists() || fs::File::options().read(true).share_mode(0).open(path).is_ok() {
             return;
         }
@@ -187,7 +193,7 @@ fn has_other_members(recovery: &RecoveryFile, own_id: NodeId) -> bool {
 }
 
 /// Reads the whole database, and fails if any part of it is damaged.
-async fn examine(path: &Path, own_id: NodeId) -> Result<(), StoreError> {
+async fn check_for_damage(path: &Path, own_id: NodeId) -> Result<(), StoreError> {
     let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
     if !path.exists() {
         return Ok(());
@@ -207,7 +213,7 @@ async fn examine(path: &Path, own_id: NodeId) -> Result<(), StoreError> {
     }
 
     let stored_state = load(&mut connection, path).await?;
-    recovery_file.compare(path, &stored_state)?;
+    recovery_file.verify_and_adopt(path, &stored_state)?;
     drop(connection);
 
     let check =
@@ -252,7 +258,8 @@ fn move_into(path: &Path, folder: &Path) -> io::Result<()> {
 }
 
 /// Deletes all quarantined copies of the database at `path` but the newest `MAX_QUARANTINED`.
-fn delete_oldest(path: &Path) -> io::Result<()> {
+/// `latest` counts as the newest, even if the clock was set back.
+fn delete_oldest(path: &Path, latest: &Path) -> io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let prefix = with_suffix(Path::new(path.file_name().unwrap_or_default()), QUARANTINE_INFIX);
     let prefix = prefix.to_string_lossy();
@@ -267,7 +274,7 @@ fn delete_oldest(path: &Path) -> io::Result<()> {
     }
 
     // The names end with the zero-padded time of the quarantine, so they sort by age.
-    quarantined_paths.sort();
+    quarantined_paths.sort_by_key(|path| (path.file_name() == latest.file_name(), path.clone()));
     for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
         fs::remove_file(old_path)?;
         tracing::debug!(path = %old_path.display(), "deleted an old quarantined database");
@@ -285,4 +292,22 @@ fn delete_oldest(path: &Path) -> io::Result<()> {
     #[cfg(unix)]
     fs::File::open(folder)?.sync_all()?;
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn latest_quarantine_is_kept_after_the_clock_was_set_back() {
+        let folder = tempfile::tempdir().unwrap();
+        let paths = [1, 2, 3].map(|time| folder.path().join(format!("db-damaged-{time}")));
+        for path in &paths {
+            fs::write(path, "").unwrap();
+        }
+
+        delete_oldest(&folder.path().join("db"), &paths[0]).unwrap();
+
+        assert_eq!(paths.map(|path| path.exists()), [true, false, true]);
+    }
 }

@@ -42,12 +42,13 @@ pub(super) struct RecoveryFile {
     /// Sequence number of this node's last event that is known to have reached the database. A
     /// database that ends earlier is stale.
     pub(super) durable_seq: u64,
+    /// This node's profile, which says to which cluster it belongs.
     pub(super) profile: Option<Profile>,
     /// Current and revoked members, and the current generation of the Raft group.
     pub(super) members: BTreeMap<SharedSlot, SharedWrite>,
     /// Last known addresses of members.
     pub(super) addresses: Vec<StoredAddresses>,
-    /// Set if the database was quarantined, and an empty one may be created.
+    /// Set if the database was moved aside on purpose, so that an empty one may be created.
     pub(super) is_quarantined: bool,
 }
 
@@ -170,8 +171,8 @@ impl RecoveryFileWriter {
     const MAX_RESERVATION: u64 = 65_536;
     /// Time that a reservation should last. If one is used up sooner, the next is twice as large.
     const RESERVATION_SPAN: Duration = Duration::from_secs(10);
-    /// Maximum delay between the commit of an event and its record in the file. If a crash
-    /// truncates the write-ahead log, only the loss of events within this delay goes unnoticed.
+    /// Maximum time by which `durable_seq` in the file lags behind the database. If the database
+    /// loses its newest events, we notice unless all of them were committed within this time.
     const RECORD_DELAY: Duration = Duration::from_secs(5);
 
     /// Reads the recovery file of node `me`, before the database at `path` is opened.
@@ -189,7 +190,7 @@ impl RecoveryFileWriter {
             FoundRecoveryFile::Intact(content) if database_exists || content.is_quarantined => {
                 *content
             }
-            // `compare` rebuilds the content from the database.
+            // `verify_and_adopt` rebuilds the content from the database.
             FoundRecoveryFile::Damaged if database_exists => {
                 tracing::warn!(path = %file.display(), "recovery file cannot be read");
                 RecoveryFile::default()
@@ -203,13 +204,14 @@ impl RecoveryFileWriter {
         Ok(Self { path: file, me, content, last_event: 0, last_reservation: None, due: None })
     }
 
-    /// Returns `true` if the database must exist, with at least one incarnation.
+    /// Returns `true` if the node has started here before, so that an empty database means data
+    /// loss.
     pub(super) fn expects_database(&self) -> bool {
         !self.content.is_quarantined && self.content.incarnation > Incarnation(0)
     }
 
-    /// Returns `true` if the database must contain a later incarnation, or more events of this
-    /// node.
+    /// Returns `true` if a database with this `incarnation` and these event `ranges` has lost
+    /// writes: the recovery file knows of a later start, or of later events from this node.
     pub(super) fn expects_newer_data(
         &self,
         incarnation: Incarnation,
@@ -248,7 +250,8 @@ impl RecoveryFileWriter {
         let incarnation_bytes = incarnation.0.to_be_bytes().to_vec();
         rows::write_single(rows::INCARNATION, incarnation_bytes, &mut transaction).await?;
 
-        // Any reserved number may have been used in the lost database (S6).
+        // The lost database may have used any reserved number, and other members may hold those
+        // events. New events therefore start above the reservation.
         let first_seq = wire::encode(&reserved_seq.saturating_add(1));
         rows::write_single(rows::EVENTS_FROM, first_seq, &mut transaction).await?;
 
@@ -264,7 +267,11 @@ impl RecoveryFileWriter {
 
     /// Fails if the loaded data is older than the recovery file. Otherwise takes the loaded data as
     /// the content for the next write of the file.
-    pub(super) fn compare(&mut self, path: &Path, loaded: &StoredState) -> Result<(), StoreError> {
+    pub(super) fn verify_and_adopt(
+        &mut self,
+        path: &Path,
+        loaded: &StoredState,
+    ) -> Result<(), StoreError> {
         if self.expects_newer_data(loaded.incarnation, &loaded.event_extents) {
             return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
         }
@@ -295,8 +302,9 @@ impl RecoveryFileWriter {
         self.save(RecoveryFile { incarnation, ..self.content.clone() }).await
     }
 
-    /// Writes the changes of a batch to the file before the batch is committed. No event is thus
-    /// published with a sequence number above the bound in the file.
+    /// Updates the file for a batch that is about to be committed, and reserves more sequence
+    /// numbers if the batch needs them. This must come first: once committed, events are sent to
+    /// other members, and their numbers must be on record even if the database is then lost.
     pub(super) async fn prepare(&mut self, batch: &RecordBatch) -> io::Result<()> {
         let unreserved_seq = batch.last_of(self.me).filter(|seq| *seq > self.content.reserved_seq);
         let new_content = self.content.with_batch(batch);

@@ -1,8 +1,9 @@
 //! Removal of the oldest events.
 //!
 //! The node sets an age limit and a size limit, and the writer calls `expire` between two commits.
-//! Each call removes only a chunk, because appends wait meanwhile. The events of each *origin*, the
-//! node that recorded them, are removed from the front, so that the rest has no gaps (S5).
+//! Each call removes only a chunk, because appends wait meanwhile. An event's *origin* is the node
+//! that recorded it. Each origin's events are removed oldest first, so that the rest has no gaps
+//! (invariant S5 in the crate docs).
 
 use covey_node_logic::outbox::Expiry;
 use covey_types::NodeId;
@@ -30,7 +31,7 @@ pub(super) struct ExpiredEvents {
     pub(super) more: bool,
 }
 
-/// Limit on the removal of this node's own events, whose newest are on no other disk.
+/// Protects this node's newest events from removal, because no other member has a copy of them yet.
 #[derive(Clone, Copy)]
 struct OwnLimit {
     /// Database id of this node; 0, which matches no event, if the node has no id yet.
@@ -83,7 +84,7 @@ pub(super) async fn expire(
             .bind(last)
             .execute(&mut *transaction)
             .await?;
-        let first = first_after(origin, last, &mut transaction).await?;
+        let first = update_first_seq(origin, last, &mut transaction).await?;
 
         outcome.more |= deletion.rows_affected() > 0;
         if let Ok(node) = node_of(&node, "node")
@@ -100,9 +101,9 @@ pub(super) async fn expire(
     Ok(outcome)
 }
 
-/// Records and returns the new first event of an origin after a removal up to `last`. That is
-/// `last + 1`, unless the events after `last` were lost.
-async fn first_after(
+/// Stores and returns the number of an origin's first remaining event, after its events up to
+/// `last` were removed. That is `last + 1`, unless the events right after `last` were lost.
+async fn update_first_seq(
     origin: i64,
     last: i64,
     connection: &mut SqliteConnection,
@@ -151,8 +152,8 @@ async fn find_own_limit(
     Ok(OwnLimit { origin: id.unwrap_or(0), last: column(last) })
 }
 
-/// Finds the events that are older than the age limit, up to the first younger one of each node.
-/// This node's events are included only up to `own_limit`.
+/// Finds the events that are older than the age limit. For each origin, the search stops at the
+/// first event that is young enough. This node's events are included only up to `own_limit`.
 async fn find_expired_events(
     connection: &mut SqliteConnection,
     expiry: Expiry,

@@ -24,12 +24,14 @@ use super::{
     sql::{self, AssertSqlSafe, QueryBuilder, SqlSafeStr as _, Sqlite, SqliteConnection},
 };
 
-/// Name of the row in the table `single` that holds the incarnation, as eight big-endian bytes.
+/// Name of the row in the table `single` that holds the incarnation (the number of the node's
+/// latest start), as eight big-endian bytes.
 pub(super) const INCARNATION: &str = "incarnation";
 /// Name of the row with the first sequence number for new events of this node. It exists if lower
 /// numbers may have been used in a lost database.
 pub(super) const EVENTS_FROM: &str = "events_from";
-/// Name of the row with the time since which this node writes to CRDT data.
+/// Name of the row that says when this node first wrote to the cluster's CRDT counters and
+/// variables.
 pub(super) const WRITES_SINCE: &str = "writes_since";
 /// Name of the row with the [`Profile`].
 pub(super) const PROFILE: &str = "profile";
@@ -41,7 +43,7 @@ const ROW_SIZE: u64 = 120;
 /// cached.
 const ROWS_PER_INSERT: usize = 128;
 
-/// Key and writer, which identify the row of a shared value.
+/// Identifies the row of a shared value: its key, and the node that wrote it.
 pub(super) type SharedSlot = (SharedKey, NodeId);
 
 /// Records that are written in one transaction. A later record replaces an earlier one with the
@@ -54,12 +56,13 @@ pub(super) struct RecordBatch {
     shared: BTreeMap<SharedSlot, Option<SharedWrite>>,
     /// States of agents; `None` deletes the row.
     snapshots: BTreeMap<Name, Option<Snapshot>>,
-    /// Variables of this node alone; `None` deletes the row.
+    /// Variables that are not shared with other nodes; `None` deletes the row.
     locals: BTreeMap<Name, Option<LocalVariable>>,
+    /// New value for the row `WRITES_SINCE`: a timestamp, as wall time and logical counter.
     writes_since: Option<(Wall, u32)>,
     pub(super) profile: Option<Profile>,
     events: Vec<Arc<EventRecord>>,
-    /// New first sequence number for each origin; earlier events are deleted.
+    /// New first sequence number for each node's event log; earlier events are deleted.
     first_seqs: BTreeMap<NodeId, u64>,
     /// Replacement for the whole address book.
     pub(super) addresses: Option<Vec<StoredAddresses>>,
@@ -75,6 +78,8 @@ impl RecordBatch {
                 self.shared.insert((key, writer), None);
             }
             StoreRecord::ClearShared => {
+                // The node joins another cluster, so queued writes for the old one are obsolete
+                // too.
                 self.clear_shared = true;
                 self.shared.clear();
                 self.writes_since = None;
@@ -94,7 +99,7 @@ impl RecordBatch {
         }
     }
 
-    /// Returns the changes of the shared values that belong in the recovery file.
+    /// Returns the changes to the cluster's membership, which the recovery file keeps a copy of.
     pub(super) fn members(&self) -> impl Iterator<Item = (&SharedSlot, &Option<SharedWrite>)> {
         self.shared.iter().filter(|((key, _), _)| is_in_recovery_file(key))
     }
@@ -174,7 +179,7 @@ impl RecordBatch {
         let size = write_events(&self.events, ids, connection).await?;
         for (origin, first) in &self.first_seqs {
             let origin = ids.node(*origin, connection).await?;
-            write_start(origin, column(*first), connection).await?;
+            delete_events_before(origin, column(*first), connection).await?;
         }
 
         if let Some(addresses) = &self.addresses {
@@ -274,7 +279,8 @@ pub(super) async fn write_shared(
     Ok(())
 }
 
-/// Writes events. An event that is already stored is skipped: its origin and number identify it.
+/// Writes events, and returns their approximate size in bytes. An event is skipped if one with the
+/// same origin and number is already stored.
 ///
 /// The inserts use `OR ROLLBACK`: a failure rolls back the whole transaction, so SQLite needs no
 /// journal to undo a single statement.
@@ -396,8 +402,8 @@ fn plain_insert_sql(row_count: usize) -> String {
     )
 }
 
-/// Removes the events of a node before `first`; the next event has that number, or a later one.
-async fn write_start(
+/// Deletes a node's events before number `first`, and records that its log now starts there.
+async fn delete_events_before(
     origin: i64,
     first: i64,
     connection: &mut SqliteConnection,

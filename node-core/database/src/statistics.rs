@@ -1,7 +1,8 @@
 //! Statistics of the stored events, and a check for damage.
 //!
-//! The check runs on request and before a quarantine. It is more thorough than the check in
-//! `integrity`, which runs after every start: it also decodes every event and looks for gaps.
+//! The check runs on request, and before a database is moved aside as damaged. It is more thorough
+//! than the check in `integrity`, which runs after every start: it also decodes every event and
+//! looks for gaps.
 
 use std::path::Path;
 
@@ -25,7 +26,7 @@ pub struct StoreEventStatistics {
     pub bytes: u64,
     /// Size of the whole database, in bytes.
     pub file_bytes: u64,
-    /// Range of each node with events, past or present.
+    /// One entry for each node that has recorded events, even if all of them have been removed.
     pub origins: Vec<EventOrigin>,
 }
 
@@ -43,9 +44,10 @@ pub struct EventOrigin {
     pub newest: Option<Wall>,
 }
 
-/// Result of the verification.
+/// Result of checking the stored events for damage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct EventCheck {
+    /// Number of events checked.
     pub events: u64,
     /// Descriptions of corrupt events, at most 100; empty if all events are intact.
     pub faults: Vec<String>,
@@ -115,7 +117,7 @@ pub(super) async fn check(pool: &SqlitePool) -> Result<EventCheck, EventReadErro
     }
 
     check_contiguity(pool, &mut check).await?;
-    check_facts(pool, &mut check).await?;
+    check_payloads(pool, &mut check).await?;
     Ok(check)
 }
 
@@ -150,8 +152,8 @@ async fn check_contiguity(pool: &SqlitePool, check: &mut EventCheck) -> Result<(
     Ok(())
 }
 
-/// Counts the sequence numbers of a node that are missing for a known reason: those in the gap
-/// before each of its `events_lost` events.
+/// Counts a node's sequence numbers that are missing for a known reason. A node that lost its
+/// database skips some numbers, and then records an `events_lost` event. That gap is not damage.
 async fn count_lost_events(pool: &SqlitePool, origin: i64) -> Result<i64, EventReadError> {
     let lost_count: i64 = sql::query_scalar(
         "SELECT coalesce(sum(e.seq - 1 - (SELECT max(seq) FROM event \
@@ -166,7 +168,7 @@ async fn count_lost_events(pool: &SqlitePool, origin: i64) -> Result<i64, EventR
 }
 
 /// Checks that each payload is readable, and matches its columns.
-async fn check_facts(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), EventReadError> {
+async fn check_payloads(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), EventReadError> {
     let mut sql = QueryBuilder::<Sqlite>::new(format!(
         "SELECT {COLUMNS}, k.name AS kind, e.agent AS agent, e.correlation AS correlation, \
             p.node AS parent, e.parent_seq AS parent_seq, e.id AS id \

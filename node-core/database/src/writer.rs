@@ -32,11 +32,12 @@ use super::{
 };
 
 /// Maximum number of records in one commit. Larger commits gain little (measured: 225,000 rows/s at
-/// 1,000). A commit takes only the queued records, and the next one fills during the sync of about
-/// 1 ms.
+/// 1,000). The writer never waits for a batch to fill. Records simply queue up while the previous
+/// commit syncs, which takes about 1 ms.
 const MAX_BATCH_RECORDS: usize = 1_000;
 
-/// Report of the store.
+/// Report from the writer to the driver. Not to be confused with the cluster's events, which are
+/// among the records that it writes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StoreEvent {
     /// The records are on disk.
@@ -55,7 +56,7 @@ pub enum StoreEvent {
         /// Set if there may be more to remove.
         more: bool,
     },
-    /// Events have grown by a fixed part of their size limit since the last removal.
+    /// So many events were written since the last removal that it is time to remove old ones again.
     Grown,
 }
 
@@ -66,16 +67,21 @@ pub(super) enum WriterJob {
         ticket: Ticket,
         records: Vec<StoreRecord>,
     },
+    /// Replaces the address book.
     Addresses(Vec<StoredAddresses>),
+    /// Issues the number that identifies this start of the node, given the current time.
     NextIncarnation(Wall, oneshot::Sender<Result<Incarnation, sql::Error>>),
+    /// Removes old events.
     Drop(Expiry),
+    /// Replies once all earlier jobs are on disk or have failed.
     Flush(oneshot::Sender<()>),
     Close(oneshot::Sender<()>),
     /// Reports damage that a reader found.
     Damaged(String),
 }
 
-/// Open database, and its recovery file.
+/// Open database, and the recovery file beside it, which keeps what the node must not forget if the
+/// database is lost.
 #[derive(Debug)]
 pub(super) struct DatabaseFile {
     pub(super) connection: SqliteConnection,
@@ -101,6 +107,7 @@ struct UnwrittenRecords {
 pub(super) struct StoreWriter {
     file: DatabaseFile,
     jobs: mpsc::Receiver<WriterJob>,
+    /// Channel for reports to the driver.
     events: mpsc::Sender<StoreEvent>,
     /// Reports that wait for space in `events`. The writer must not block on that channel, because
     /// the driver may be blocked on `jobs` at the same time.
@@ -166,7 +173,9 @@ impl StoreWriter {
     async fn run(mut self) {
         let mut close_reply = None;
         while let Some(job) = self.next_job().await {
-            match self.write_queued(job).await {
+            // Appends are committed in batches. Any other job ends the batch, and is handled here.
+            let control_job = self.write_queued(job).await;
+            match control_job {
                 Some(WriterJob::NextIncarnation(now, reply)) => {
                     let next = self.next_incarnation(now).await;
                     let _caller_gone = reply.send(next);
@@ -209,7 +218,7 @@ impl StoreWriter {
     async fn write_queued(&mut self, first: WriterJob) -> Option<WriterJob> {
         let mut tickets = Vec::new();
 
-        // New records must not reach the disk before the records that failed (S2).
+        // Records must reach the disk in order, so new ones wait behind those that failed.
         if let Some(mut unwritten) = self.unwritten.take() {
             let control_job = self.collect(first, &mut tickets, &mut unwritten.batch);
             self.defer_records(unwritten, tickets);
@@ -308,6 +317,7 @@ impl StoreWriter {
                 Err(error) => {
                     let reason = self.publish_failure(&error).await;
                     let retry_at = Instant::now() + Self::RETRY_INTERVAL;
+                    // `defer_records` adds the tickets, after it has reported them as failed.
                     let unwritten =
                         UnwrittenRecords { tickets: Vec::new(), batch, reason, retry_at };
                     self.defer_records(unwritten, tickets);
@@ -475,6 +485,7 @@ impl StoreWriter {
 
     /// Removes old events. A failure is only logged, and does not stop writes.
     async fn drop_events(&mut self, expiry: Expiry) {
+        // The growth that triggers the next removal is counted from here.
         self.size_limit = expiry.bytes;
         self.growth = 0;
 

@@ -4,7 +4,10 @@
 //! finds the leader, forwards the request, and retries until the deadline. Only some members are
 //! *voters*; the others are *learners*, which receive the log but do not count for a majority.
 //! Background tasks choose the voters (`voters`), start elections (`election`), and keep jobs
-//! running on the survivor of two nodes (`overlay`).
+//! running when a small cluster loses its only voter (`overlay`).
+//!
+//! One log entry may hold several proposals. So a log *index* counts entries, whereas the state's
+//! *revision* counts the proposals that were applied.
 
 mod batch;
 pub(crate) mod copies;
@@ -60,8 +63,8 @@ use super::{
     view::{GroupView, RaftMemberView, RaftRole},
 };
 
-/// Default timeout of a proposal or a linearizable read: an election takes less than two seconds.
-/// Slow machines and networks extend every such timeout in proportion.
+/// Default timeout of a proposal or a linearizable read. It leaves room for an election, which
+/// takes less than two seconds. On slow machines and networks, the timeout is scaled up.
 pub const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Stored state from which a member starts.
@@ -75,16 +78,20 @@ pub(super) struct LoadedStore {
 /// Member of the Raft group on this node, until closed.
 pub struct RaftGroup {
     pub(super) me: NodeId,
-    /// Raft id of this member. Unlike the node id, it changes when the store is lost (G5).
+    /// Raft id of this member. A node that loses its store has forgotten its votes, so it gets a
+    /// new Raft id and joins as a new member. Its node id stays the same.
     pub(super) id: RaftId,
     pub(super) raft: Raft,
     pub(super) disk: LogDisk,
     pub(super) log: RaftLog,
     writes: ProposalBatcher,
     reads: ReadIndexBatcher,
+    /// Client for requests to other members.
     pub(super) calls: Arc<RaftCalls>,
+    /// Members of the cluster according to gossip, as opposed to openraft's own membership.
     pub(super) membership: watch::Receiver<MembershipSnapshot>,
     pub(super) state: StateMachine,
+    /// Local copy of the state in which jobs continue while there is no majority.
     pub(super) overlay: Arc<OverlayStore>,
     numbers: Arc<ProposalNumbers>,
     /// End of the log at startup. Lock and barrier requests that this node queued before that point
@@ -92,6 +99,7 @@ pub struct RaftGroup {
     pub(super) initial_end: LogEnd,
     /// Set while this leader transfers its leadership, and accepts no proposals.
     pub(super) is_transferring: AtomicBool,
+    /// Whether this node may start elections.
     pub(super) eligibility: Eligibility,
     /// Current leader. A separate channel, because it changes seldom and has many subscribers.
     leader: watch::Receiver<Option<RaftId>>,
@@ -99,6 +107,7 @@ pub struct RaftGroup {
     pub(super) clock: LeaderClock,
     /// Start and duration of each lease, as observed by this node.
     leases: Mutex<LeaseTimes>,
+    /// Recent memberships, by which the leader checks who may report on which work.
     pub(super) stewards: StewardHistory,
     /// Members that gave up their vote since the last run of the reconciler.
     leavers: Mutex<BTreeSet<RaftId>>,
@@ -261,15 +270,14 @@ impl RaftGroup {
             install_snapshot_timeout: Self::SNAPSHOT_TIMEOUT.saturating_millis(),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(Self::ENTRIES_PER_SNAPSHOT),
             max_in_snapshot_log_to_keep: Self::ENTRIES_KEPT_AFTER_PURGE,
-            // Sixteen entries of the greatest length stay below the longest message of the fabric,
-            // 4 MiB.
+            // Limits an append, so that it fits into the network's largest message of 4 MiB.
             max_payload_entries: 16,
             snapshot_max_chunk_size: 1024 * 1024,
             ..Config::default()
         }
     }
 
-    /// Stops the member; its store stays.
+    /// Stops the member. Its store remains on disk.
     pub async fn close(&self) {
         self.overlay.close().await;
         if let Err(error) = self.raft.shutdown().await {
@@ -316,11 +324,12 @@ impl RaftGroup {
         key: Option<IdempotencyKey>,
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
-        self.propose_as(&self.number(), None, proposal.into(), key, timeout).await
+        let agent = None;
+        self.propose_as(&self.number(), agent, proposal.into(), key, timeout).await
     }
 
-    /// Returns a new proposal number. Until the number is dropped, a proposal under it is applied
-    /// only once, however often it is submitted.
+    /// Allocates a number that deduplicates retries. As long as the caller holds the number, a
+    /// proposal with that number is applied only once, however often it is submitted.
     pub fn number(&self) -> ProposalNumber {
         self.numbers.next()
     }
@@ -348,8 +357,8 @@ impl RaftGroup {
         };
         self.authorise(self.me, &entry)?;
 
-        // Jobs are signed only after the idempotency key was bound to the proposal, because a
-        // repeated request gets new signatures.
+        // Sign only after `RequestKey::new` has hashed the proposal. A retry gets new signatures,
+        // so if they were part of the hash, it would not be recognized as the same request.
         let context = SigningContext { cluster: self.cluster(), at: entry.at, id: number.id };
         self.calls.sign_jobs(&mut entry.proposal, context);
 
@@ -396,8 +405,8 @@ impl RaftGroup {
                         Ok(RaftResponse::Proposed(Err(
                             ProposeError::NoLeader | ProposeError::NoQuorum { .. },
                         ))) => {}
-                        // The number prevents a second effect, however often the proposal is
-                        // forwarded.
+                        // The leader may have appended the entry. Retrying is safe all the same,
+                        // because duplicates are recognized by their proposal number.
                         Ok(RaftResponse::Proposed(Err(ProposeError::Unknown)))
                         | Err(RaftCallError::TimedOut) => was_forwarded = true,
                         Ok(RaftResponse::Proposed(result)) => return result,
@@ -425,18 +434,18 @@ impl RaftGroup {
 
         let mut leader = self.leader.clone();
         tokio::select! {
-            biased;
-            response = call => response,
-            // A former leader may never respond. The proposal number keeps its successor from
-            // applying the proposal twice.
-            _ = leader.wait_for(|leader| *leader != Some(leader_id)) => {
-                Err(RaftCallError::TimedOut)
-            }
-        }
+                    biased;
+                    response = call => response,
+        // A deposed leader may never respond, so we stop waiting and let the caller retry. The
+        // proposal number keeps the retry from being applied a second time.
+                    _ = leader.wait_for(|leader| *leader != Some(leader_id)) => {
+                        Err(RaftCallError::TimedOut)
+                    }
+                }
     }
 
-    /// Waits until this node's state knows the tasks `ids`, provided that any node accepted them
-    /// before this call.
+    /// Catches up with the leader if this node does not know all of the tasks `ids` yet. A task
+    /// that was just submitted through another node may not have been replicated here.
     ///
     /// # Errors
     ///
@@ -505,7 +514,8 @@ impl RaftGroup {
     }
 
     /// Returns `true` while this member replays its log after a start, or refills its store. During
-    /// that time, its state may show work as open that ended long ago (G8).
+    /// that time, its state may show work as open that ended long ago, so the node must not start
+    /// any work based on it (invariant G8 in the crate docs).
     #[must_use]
     pub fn is_replaying(&self) -> bool {
         self.state.is_replaying()
@@ -526,8 +536,8 @@ impl RaftGroup {
         self.leases.lock()
     }
 
-    /// Members that gave up their vote to leave. Their probation restarts, so that they do not
-    /// regain the vote before they are gone.
+    /// Members that gave up their vote in order to leave. The reconciler resets their uptime, so
+    /// that it does not promote them to voters again before they are gone.
     pub(super) fn leavers(&self) -> MutexGuard<'_, BTreeSet<RaftId>> {
         self.leavers.lock()
     }
@@ -579,8 +589,8 @@ impl RaftGroup {
 
     /// Returns the number of reachable voters, and the number required for a majority.
     ///
-    /// Too few are reported exactly when [`Self::propose`] fails with [`ProposeError::NoQuorum`].
-    /// That includes a leader that a majority no longer acknowledges.
+    /// `have` is below `need` exactly when [`Self::propose`] would fail with
+    /// [`ProposeError::NoQuorum`]. That includes a leader whose voters are up but do not respond.
     #[must_use]
     pub fn voters(&self) -> Voters {
         let metrics = self.raft.metrics().borrow().clone();
@@ -651,8 +661,8 @@ impl RaftGroup {
         }
     }
 
-    /// Fails unless a majority of the voters is reachable, and acknowledges this node if it leads.
-    /// Passes without any voters, since the Raft group may be founded soon.
+    /// Fails unless a majority of the voters is reachable. A leader must also have heard from a
+    /// majority recently. A group without voters passes, because it may be about to be founded.
     pub(super) fn check_quorum(&self, metrics: &Metrics) -> Result<(), ProposeError> {
         if let Err(fatal) = &metrics.running_state {
             return Err(ProposeError::Stopped { reason: fatal.to_string() });
@@ -674,6 +684,7 @@ impl RaftGroup {
     fn lacks_acks(&self, metrics: &Metrics) -> bool {
         let Some(silence_ms) = metrics.millis_since_quorum_ack else { return false };
 
+        // The last real contact may be up to `RECENT_ACK_WINDOW` older than openraft believes.
         let limit = self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW);
         u128::from(silence_ms) > limit.as_millis()
     }
@@ -699,8 +710,8 @@ impl RaftGroup {
         })
     }
 
-    /// Counts the reachable voters. During a membership change, counts the set that is furthest
-    /// from its quorum.
+    /// Counts the reachable voters. During a membership change there is an old and a new set of
+    /// voters, and we report the one that is further from its majority.
     pub(super) fn quorum(&self, metrics: &Metrics) -> QuorumView {
         let voter_sets = metrics.membership_config.membership().get_joint_config();
         voter_sets

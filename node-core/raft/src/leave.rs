@@ -1,9 +1,12 @@
-//! Graceful leave: the remaining voters form a majority, and one of them takes the lead.
+//! Lets a node leave gracefully, so that the others still have a majority and a leader.
 //!
-//! openraft 0.9 lacks the leadership transfer of Ongaro's dissertation (2014, section 3.10), so
-//! this module substitutes for it. The leader rejects proposals and stops its heartbeats; after the
-//! end of its lease, the voter with the longest log starts an election. A *spare* is a member
-//! without a vote that can take over the vote of the leaving node.
+//! The node first hands its vote to a *spare*: a member that is no voter, but has an up-to-date
+//! log. *Fixed* (stationary) computers are preferred to *portable* ones, such as laptops.
+//!
+//! A leader then hands over its leadership too. openraft 0.9 lacks the leadership transfer of
+//! Ongaro's dissertation (2014, section 3.10), so we emulate it. The leader rejects proposals and
+//! stops its heartbeats. Once its lease has run out, it asks the voter with the longest log to
+//! start an election.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
@@ -30,8 +33,8 @@ impl RaftGroup {
 
     /// Leaves like [`Self::leave`] before a sleep or a stop.
     ///
-    /// A fixed computer that is the only voter keeps its vote if only portable computers could take
-    /// it, because they could carry the vote away from the home network.
+    /// There is one exception. If this is the only voter, and a fixed computer, it does not hand
+    /// its vote to a laptop, which might be carried away before this node returns.
     pub async fn leave_temporarily(&self, limit: Duration) {
         let has_successor = {
             let membership = self.membership.borrow();
@@ -79,14 +82,17 @@ impl RaftGroup {
 
     /// As the leader, passes all votes to `new_voters`, and the leadership to one of them.
     pub(crate) async fn resign_for(&self, new_voters: BTreeSet<RaftId>, limit: Duration) {
-        let change = self.raft.change_membership(ChangeMembers::ReplaceAllVoters(new_voters), true);
+        let retain_as_learners = true;
+        let change = self
+            .raft
+            .change_membership(ChangeMembers::ReplaceAllVoters(new_voters), retain_as_learners);
         if matches!(timeout(limit, change).await, Ok(Ok(_))) {
             self.step_down(Instant::now() + limit).await;
         }
     }
 
     /// As the leader, changes the voters so that a majority remains without `leaver`. Returns
-    /// `false` if the voters could not be changed now.
+    /// `false` if the change failed and is worth retrying.
     ///
     /// A spare with a complete log takes over the vote. Without a spare, nothing changes if the
     /// other voters still form a majority. If even the new set has no reachable majority, its
@@ -117,7 +123,8 @@ impl RaftGroup {
 
         self.leavers().insert(leaver);
         let change = ChangeMembers::ReplaceAllVoters(new_voters.clone());
-        match timeout(limit, self.raft.change_membership(change, true)).await {
+        let retain_as_learners = true;
+        match timeout(limit, self.raft.change_membership(change, retain_as_learners)).await {
             Ok(Ok(_)) => {
                 tracing::info!(
                     leaver,
@@ -138,31 +145,31 @@ impl RaftGroup {
     /// Returns the best member to take the vote of `leaver`, provided that its log is complete.
     fn find_spare(&self, metrics: &Metrics, leaver: RaftId) -> Option<RaftId> {
         let voter_ids = voters(metrics);
-        let heirs = self.heirs(metrics, leaver);
-        let spare =
-            self.best_successor(metrics, |id| heirs.contains(&id) && !voter_ids.contains(&id))?;
+        let candidates = self.vote_candidates(metrics, leaver);
+        let spare = self
+            .best_successor(metrics, |id| candidates.contains(&id) && !voter_ids.contains(&id))?;
 
         let last_index = metrics.last_log_index.unwrap_or(0);
         let is_caught_up = matched_index(metrics, spare) + VoterReconciler::MAX_LAG >= last_index;
         if is_caught_up { Some(spare) } else { None }
     }
 
-    /// Returns the reachable members that may get the vote of `leaver`: portable computers only if
-    /// no fixed one stays.
-    fn heirs(&self, metrics: &Metrics, leaver: RaftId) -> BTreeSet<RaftId> {
+    /// Returns the reachable members that could take over the vote of `leaver`. Portable computers
+    /// are included only if no fixed one is available.
+    fn vote_candidates(&self, metrics: &Metrics, leaver: RaftId) -> BTreeSet<RaftId> {
         let members = metrics.membership_config.membership();
-        let mut heirs: Vec<(RaftId, NodeId)> = members
+        let mut candidates: Vec<(RaftId, NodeId)> = members
             .nodes()
             .map(|(id, peer)| (*id, peer.node()))
             .filter(|(id, node)| *id != leaver && self.is_reachable(*id, *node))
             .collect();
 
         let electorate = self.membership.borrow().electorate();
-        if heirs.iter().any(|(_, node)| electorate.contains(node)) {
-            heirs.retain(|(_, node)| electorate.contains(node));
+        if candidates.iter().any(|(_, node)| electorate.contains(node)) {
+            candidates.retain(|(_, node)| electorate.contains(node));
         }
 
-        heirs.into_iter().map(|(id, _)| id).collect()
+        candidates.into_iter().map(|(id, _)| id).collect()
     }
 
     /// As the leader, removes the vote of the leaving member `from`.
@@ -224,7 +231,7 @@ impl RaftGroup {
             sleep(Self::POLL_INTERVAL + self.calls.timing().delay()).await;
         }
 
-        // This node may lead again later, after a sleep or with a higher role.
+        // Undo both switches, because this node may lead again, for example after it wakes up.
         self.raft.runtime_config().heartbeat(true);
         self.is_transferring.store(false, Ordering::Relaxed);
     }

@@ -36,10 +36,10 @@ pub struct RecoveryPreview {
     /// Unreachable voters. Changes that one of them acknowledged while disconnected from this node
     /// are lost, like all later changes on their side.
     pub lost: Vec<NodeId>,
-    /// Changes that this node holds: the new group begins with all of them.
+    /// Number of changes that this node has. The new group begins with all of them.
     pub revision: u64,
-    /// Changes among them that are not known to be committed: they are kept, although their callers
-    /// may have got an unknown outcome.
+    /// Number of those changes that are not known to be committed. They are kept too, although
+    /// their callers may have been told that the outcome is unknown.
     pub unconfirmed: u64,
 }
 
@@ -145,8 +145,8 @@ impl RaftGroup {
         })
     }
 
-    /// Cluster state with all entries of this member, committed or not, and the number of proposals
-    /// that are not known to be committed.
+    /// Applies this member's whole log, committed or not, to a copy of the cluster state. Returns
+    /// that copy, and the number of proposals in it that are not known to be committed.
     pub(super) fn latest_state(&self) -> (ClusterState, u64) {
         let (mut state, applied) = self.state.copy();
         let applied_revision = state.revision();
@@ -173,11 +173,12 @@ impl RaftGroup {
     pub async fn recover(&self, path: &Path) -> Result<u64, RecoveryError> {
         // The preview fails if a recovery is not needed, or should run on another member.
         self.recovery().await?;
-        if self.membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
+        let own_role = self.membership.borrow().members.get(&self.me).copied();
+        if own_role < Some(Role::Admin) {
             return Err(RecoveryError::Forbidden);
         }
 
-        let (mut state, _) = self.latest_state();
+        let (mut state, _unconfirmed) = self.latest_state();
         state.begin_generation();
         let (term, index) = self.log.last();
         let last = LogId::new(openraft::CommittedLeaderId::new(term, self.id), index);
@@ -192,7 +193,8 @@ impl RaftGroup {
 pub(super) async fn create_empty_generation(path: &Path, me: NodeId) -> Result<(), ConsensusError> {
     let mut state = ClusterState::default();
     state.begin_generation();
-    let first = LogId::new(openraft::CommittedLeaderId::new(0, 0), 0);
+    let (term, leader, index) = (0, 0, 0);
+    let first = LogId::new(openraft::CommittedLeaderId::new(term, leader), index);
     write_generation(path, me, &state, first).await
 }
 
@@ -206,7 +208,8 @@ async fn write_generation(
     let (disk, loaded) = LogDisk::open(path).await?;
 
     let nodes = BTreeMap::from([(loaded.id, RaftNode::from(me))]);
-    let membership = Membership::new(vec![[loaded.id].into()], nodes);
+    let voters = BTreeSet::from([loaded.id]);
+    let membership = Membership::new(vec![voters], nodes);
     let meta = SnapshotMeta {
         last_log_id: Some(last),
         last_membership: openraft::StoredMembership::new(Some(last), membership),

@@ -30,20 +30,20 @@ pub(super) struct ReplicationStream {
     target: RaftId,
     /// Commit index that was sent, or is scheduled.
     sent_commit: Option<LogId>,
-    /// Time of the last message without an entry.
-    last_message: Option<Instant>,
-    /// Set if the last message without an entry was soon followed by an entry, which indicates
-    /// load.
+    /// When `send_commit` was last called.
+    last_commit_at: Option<Instant>,
+    /// Set if the latest entries followed right after a commit. Writes are then arriving back to
+    /// back, so the next commit message is worth delaying.
     is_under_load: bool,
-    waiter: AppendWaiter,
+    delayed_commit: DelayedCommit,
 }
 
 /// Delayed commit message, which is dropped if an entry is sent first.
 #[derive(Clone, Debug, Default)]
-struct AppendWaiter(Arc<Mutex<DelayedAppend>>);
+struct DelayedCommit(Arc<Mutex<DelayedCommitState>>);
 
 #[derive(Debug, Default)]
-struct DelayedAppend {
+struct DelayedCommitState {
     /// Deadline and content of the message.
     next: Option<(Instant, AppendRequest)>,
     /// Set while a task waits for the deadline.
@@ -57,13 +57,13 @@ impl ReplicationStream {
             peer: node,
             target: id,
             sent_commit: None,
-            last_message: None,
+            last_commit_at: None,
             is_under_load: false,
-            waiter: AppendWaiter::default(),
+            delayed_commit: DelayedCommit::default(),
         }
     }
 
-    /// Returns `true` if `commit` is later than the commit index of the follower.
+    /// Returns `true` if `commit` is later than the last commit index sent to the follower.
     pub(super) fn is_newer_commit(&self, commit: Option<LogId>) -> bool {
         commit > self.sent_commit
     }
@@ -72,8 +72,8 @@ impl ReplicationStream {
     /// commit index.
     pub(super) fn on_entries(&mut self) {
         self.is_under_load =
-            self.last_message.is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
-        self.waiter.lock().next = None;
+            self.last_commit_at.is_some_and(|at| at.elapsed() < COMMIT_PIGGYBACK_DELAY);
+        self.delayed_commit.lock().next = None;
     }
 
     /// Records the commit index of an acknowledged request.
@@ -85,7 +85,7 @@ impl ReplicationStream {
     pub(super) fn send_commit(&mut self, append: AppendRequest) {
         let now = Instant::now();
         self.sent_commit = append.leader_commit;
-        self.last_message = Some(now);
+        self.last_commit_at = Some(now);
 
         if !self.is_under_load {
             self.calls.send_one_way(self.peer.node(), self.target, append);
@@ -93,7 +93,7 @@ impl ReplicationStream {
         }
 
         let was_scheduled = {
-            let mut delayed = self.waiter.lock();
+            let mut delayed = self.delayed_commit.lock();
             delayed.next = Some((now + COMMIT_PIGGYBACK_DELAY, append));
             std::mem::replace(&mut delayed.is_scheduled, true)
         };
@@ -105,18 +105,19 @@ impl ReplicationStream {
         let calls = Arc::clone(&self.calls);
         let node = self.peer.node();
         let target = self.target;
-        let waiter = self.waiter.clone();
+        let delayed_commit = self.delayed_commit.clone();
         self.calls.tasks.spawn(async move {
-            if let Some(append) = waiter.wait_until_deadline().await {
+            if let Some(append) = delayed_commit.take_when_due().await {
                 calls.send_one_way(node, target, append);
             }
         });
     }
 }
 
-impl AppendWaiter {
-    /// Returns the message after its deadline; `None` if an entry replaced it.
-    async fn wait_until_deadline(&self) -> Option<AppendRequest> {
+impl DelayedCommit {
+    /// Waits for the deadline and takes the message. Returns `None` if the message was dropped
+    /// meanwhile, because an entry carried the commit index.
+    async fn take_when_due(&self) -> Option<AppendRequest> {
         // A newer message may move the deadline while this task sleeps.
         loop {
             let deadline = {
@@ -134,7 +135,7 @@ impl AppendWaiter {
         }
     }
 
-    fn lock(&self) -> MutexGuard<'_, DelayedAppend> {
+    fn lock(&self) -> MutexGuard<'_, DelayedCommitState> {
         self.0.lock()
     }
 }

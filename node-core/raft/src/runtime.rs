@@ -11,8 +11,9 @@ use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Runtime;
 
-/// Lower bound of the timeouts that openraft sets. It exceeds any request, so they never fire.
-const NEVER: Duration = Duration::from_mins(5);
+/// Every timeout that openraft sets is raised to at least this. No request takes so long, so in
+/// practice those timeouts never fire.
+const MIN_TIMEOUT: Duration = Duration::from_mins(5);
 
 impl AsyncRuntime for Runtime {
     type Instant = <TokioRuntime as AsyncRuntime>::Instant;
@@ -47,7 +48,7 @@ impl AsyncRuntime for Runtime {
         duration: Duration,
         future: F,
     ) -> Self::Timeout<R, F> {
-        TokioRuntime::timeout(duration.max(NEVER), future)
+        TokioRuntime::timeout(duration.max(MIN_TIMEOUT), future)
     }
 
     fn timeout_at<R, F: Future<Output = R> + OptionalSend>(

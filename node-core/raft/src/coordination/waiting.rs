@@ -3,6 +3,9 @@
 //! The cluster state never blocks: it only records that a request waits. The requesting node then
 //! watches its own copy of the state for the outcome. A request that is given up has to be
 //! withdrawn by another proposal, because other clients would otherwise keep waiting behind it.
+//!
+//! The state's *revision* is the number of proposals applied so far. Fencing tokens, versions of
+//! variables and generations (rounds) of barriers are all revisions.
 
 use std::time::Duration;
 
@@ -60,12 +63,13 @@ pub struct VariableWrites {
     pub writes: Vec<VariableWrite>,
     /// `false` if writes are missing: old ones were dropped, or the variable was removed meanwhile.
     pub is_complete: bool,
-    /// Log index of the read.
+    /// Revision of the state that was read.
     pub index: u64,
 }
 
 /// Minimum interval between two checks of a waiting request. Thousands of requests may wait while
-/// thousands of entries are applied per second, and a hand-over of 10 ms is acceptable.
+/// thousands of entries are applied per second, so checking after every entry would cost too much.
+/// In return, passing a lock on may take some 10 ms.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 impl Primitives {
@@ -98,14 +102,16 @@ impl Primitives {
             _ => return Err(ProposeError::Unknown),
         };
 
-        // With `gone` set, a withdrawal also releases a lease that was granted in the meantime.
-        let withdraw_request = |gone| CoordinationCommand::Withdraw {
+        // The lease may be granted just before a withdrawal. If the caller is gone (this future was
+        // dropped), nobody would use that lease, so the withdrawal releases it too.
+        let withdraw_request = |is_caller_gone| CoordinationCommand::Withdraw {
             lock: lock.clone(),
             holder: holder.clone(),
             request_revision: queued_revision,
-            gone,
+            gone: is_caller_gone,
         };
-        let guard = WithdrawOnDrop::new(self, withdraw_request(true));
+        let is_caller_gone = true;
+        let guard = WithdrawOnDrop::new(self, withdraw_request(is_caller_gone));
 
         let grant = self
             .wait_until(deadline, queued_revision, |state| {
@@ -117,8 +123,10 @@ impl Primitives {
             return Ok(token);
         }
 
-        // The wait has timed out, but the lease may be granted until the withdrawal is committed.
-        let Ok(withdrawal) = self.propose(withdraw_request(false), None).await else {
+        // The wait has timed out. If the lease is granted before the withdrawal commits, we still
+        // want it.
+        let is_caller_gone = false;
+        let Ok(withdrawal) = self.propose(withdraw_request(is_caller_gone), None).await else {
             return Err(ProposeError::Unknown);
         };
         guard.disarm();
@@ -128,7 +136,8 @@ impl Primitives {
 
         // A last attempt without waiting either gets the lease, or fails with the name of the
         // holder.
-        match self.propose(acquire_command(false), key).await? {
+        let may_queue = false;
+        match self.propose(acquire_command(may_queue), key).await? {
             CoordinationResponse::Held { token } => Ok(token),
             _ => Err(ProposeError::Unknown),
         }
@@ -173,7 +182,7 @@ impl Primitives {
         self.propose(leave(BarrierBreak::TimedOut), None).await?;
         guard.disarm();
 
-        // The barrier broke by this timeout, or opened right before.
+        // Either our timeout broke the barrier, or it opened just before. Read which it was.
         let (outcome, _) = self
             .read(Freshness::Linearizable, |state| final_outcome(state, &barrier, generation))
             .await?;
@@ -184,7 +193,7 @@ impl Primitives {
     }
 
     /// Waits until the lease of `lock` has a token other than `known_token`; returns the leases and
-    /// the log index. After `wait`, returns the current state.
+    /// the revision. After `wait`, returns the current state.
     ///
     /// # Errors
     ///
@@ -245,8 +254,8 @@ impl Primitives {
     /// Evaluates `probe` after each applied entry until it returns a value, and returns that value
     /// with its revision; `None` at the deadline.
     ///
-    /// States before the revision `since` are skipped: the caller has seen that revision, but this
-    /// node may lag behind it.
+    /// States before the revision `since` are ignored. The caller may have got that revision from
+    /// the leader before this node has applied it, and an older state would give a wrong answer.
     async fn wait_until<T>(
         &self,
         deadline: Instant,

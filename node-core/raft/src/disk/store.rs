@@ -1,7 +1,8 @@
 //! Raft store in fjall, an embedded key-value store that needs one synced append per commit.
 //!
-//! SQLite, which stores all queried data, takes twice as long per commit, and every write waits for
-//! the commits of a majority: `docs/decisions/0016-raft-log-in-fjall.md`.
+//! A *commit* here is an atomic write to the local disk. The rest of the node uses SQLite, but that
+//! takes twice as long per commit, and every proposal waits for a majority of the voters to finish
+//! one. See `docs/decisions/0016-raft-log-in-fjall.md`.
 //!
 //! Raft is only safe if a member never forgets a vote or an acknowledged entry. Opening a store
 //! therefore checks fjall's journal, a checksum of the whole content, and a separate header file.
@@ -30,8 +31,8 @@ use crate::{
     types::{LogEntry, RaftId},
 };
 
-/// Readable formats, from the oldest to the one that is written. A version with data that an older
-/// one must not read, such as a new kind of entry, adds a format.
+/// Store formats that we can read; we write the last one. Add a format whenever Covey begins to
+/// store data that older versions must not read, such as a new kind of entry.
 const FORMATS: RangeInclusive<u32> = 16..=16;
 /// Memory for unsorted data and for cached blocks. It can be small, because the content is read
 /// only once, when the store opens.
@@ -109,13 +110,13 @@ async fn open_as(
 }
 
 impl RaftStore {
-    /// Opens the store in the last of `formats`, and first backs up a store in an earlier format.
+    /// Opens the store. If it has an older format, it is backed up and then upgraded to the latest.
     fn open(
         path: &Path,
         formats: &RangeInclusive<u32>,
     ) -> Result<(Self, LoadedLog), ConsensusError> {
         let latest_format = *formats.end();
-        let OpenedStore { store, loaded, format } = Self::open_unchanged(path, formats)?;
+        let OpenedStore { store, loaded, format } = Self::open_without_upgrade(path, formats)?;
         if format == latest_format {
             return Ok((store, loaded));
         }
@@ -124,14 +125,14 @@ impl RaftStore {
         drop(store);
         back_up(path, &backup_path(path, format)).map_err(io_error(path))?;
 
-        let OpenedStore { mut store, loaded, .. } = Self::open_unchanged(path, formats)?;
+        let OpenedStore { mut store, loaded, .. } = Self::open_without_upgrade(path, formats)?;
         store.set_format(latest_format).map_err(disk_error(path))?;
         tracing::info!(from = format, to = latest_format, "upgraded the format of the Raft store");
         Ok((store, loaded))
     }
 
     /// Opens and reads the store without upgrading its format.
-    fn open_unchanged(
+    fn open_without_upgrade(
         path: &Path,
         formats: &RangeInclusive<u32>,
     ) -> Result<OpenedStore, ConsensusError> {
@@ -140,11 +141,13 @@ impl RaftStore {
             return Err(ConsensusError::Torn { path: path.to_owned() });
         }
 
-        // A store that was quarantined, or removed by a user, is created again.
+        // If the store was quarantined, or removed by a user, we create a new one. The old header
+        // has to go, or the new store would look as if it had lost its data.
         if !path.exists() && header_path(path).exists() {
             fs::remove_file(header_path(path)).map_err(io_error(path))?;
         }
 
+        // `id`, `sum` and `commits` are placeholders until `load` sets them.
         let mut store = Self {
             tables: RaftTables::open(path).map_err(disk_error(path))?,
             id: 0,
@@ -175,7 +178,7 @@ impl RaftStore {
             return Err(ConsensusError::Gap { path: path.to_owned() });
         }
 
-        let header = self.read_header(path)?;
+        let header = self.read_or_create_header(path)?;
         self.verify_checksum(path)?;
         if self.commits < header.commits {
             return Err(ConsensusError::CutOff { path: path.to_owned() });
@@ -224,9 +227,9 @@ impl RaftStore {
         (self.sum.total(), self.commits)
     }
 
-    /// Returns the Raft id, which is drawn at random for a new store, and the lower bound of the
-    /// number of commits. Writes the header file if it is missing or belongs to another store.
-    fn read_header(&mut self, path: &Path) -> Result<StoreHeader, ConsensusError> {
+    /// Reads the store's Raft id, or draws a random one for a new store, and returns the header.
+    /// Writes a new header file if it is missing or belongs to another store.
+    fn read_or_create_header(&mut self, path: &Path) -> Result<StoreHeader, ConsensusError> {
         let header = self.header_file.read().map_err(io_error(path))?;
 
         self.id = match self.read_meta(path, "the number", LogDisk::ID)? {
@@ -306,8 +309,8 @@ impl RaftStore {
         self.tables.database.persist(PersistMode::SyncAll)
     }
 
-    /// Merges the writes of a commit into one change per key, because a batch of fjall has no
-    /// order. Updates the checksum and the number of commits as well.
+    /// Merges the writes of a commit into one change per key, because fjall does not order the
+    /// writes within a batch. Also updates the checksum and the number of commits.
     fn merge_writes(&mut self, batch: &[LogJob]) -> fjall::Result<StoreChanges> {
         let mut changes = StoreChanges::default();
         for write in batch.iter().flat_map(|job| &job.writes) {
@@ -339,7 +342,7 @@ impl RaftStore {
     }
 
     /// Marks the entries `first..=last` as removed, both those in `log` and those on disk.
-    fn remove_entries(&self, first: u64, last: u64, log: &mut RaftLogTable) -> fjall::Result<()> {
+    fn remove_entries(&self, first: u64, last: u64, log: &mut LogChanges) -> fjall::Result<()> {
         for (_, value) in log.range_mut(first..=last) {
             *value = None;
         }
@@ -386,9 +389,9 @@ impl RaftTables {
 }
 
 impl CommitTarget for RaftStore {
-    /// Commits a short batch of a follower on the current thread, since waking another thread would
-    /// take as long. A batch moves to a blocking thread if it would block the runtime for too long:
-    /// if it comes from a leader, is as large as a snapshot, or the disk has recently stalled.
+    /// A follower's small batch is written on the current thread, because waking another thread
+    /// would take as long as the write. We use a blocking thread only where holding up the runtime
+    /// would hurt: on the leader, for a snapshot, or if the disk has recently stalled.
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
         let changes = self.merge_writes(batch).map_err(io::Error::other)?;
 
@@ -427,13 +430,13 @@ impl CommitTarget for RaftStore {
 
 /// Returns how long commits stay off the runtime's thread after one that took `commit_time`.
 ///
-/// The penalty is `commit_time` multiplied by its number of milliseconds. A disk that stalls for a
-/// second again and again thus blocks the runtime for only one second in a thousand.
+/// The penalty grows quadratically: 4 ms after a commit of 2 ms, but 1,000 s after a commit of 1 s.
+/// So even a disk that keeps stalling blocks the runtime for only one second in a thousand.
 fn stall_penalty(commit_time: Duration) -> Duration {
     commit_time.saturating_mul(u32::try_from(commit_time.as_millis()).unwrap_or(u32::MAX))
 }
 
-/// Path of the backup of a store in an earlier format, which an earlier version can open.
+/// Path of the backup that is made before a format upgrade. An older Covey can still open it.
 fn backup_path(path: &Path, format: u32) -> PathBuf {
     path.with_extension(format!("format-{format}"))
 }
@@ -469,12 +472,12 @@ fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
 }
 
 /// Changes of log entries by index; `None` removes the entry.
-type RaftLogTable = BTreeMap<u64, Option<Vec<u8>>>;
+type LogChanges = BTreeMap<u64, Option<Vec<u8>>>;
 
 /// Changes of one commit to the log entries and to the metadata.
 #[derive(Default)]
 struct StoreChanges {
-    log: RaftLogTable,
+    log: LogChanges,
     meta: BTreeMap<&'static str, Vec<u8>>,
 }
 

@@ -1,8 +1,8 @@
-//! Batches concurrent requests: proposals share a log entry, and thus one write per disk; readers
-//! share one confirmation of leadership.
+//! Batches concurrent proposals, and concurrent linearizable reads.
 //!
-//! openraft appends entry by entry and confirms leadership reader by reader, so that a hundred
-//! callers would wait for each other's disks.
+//! openraft appends one entry at a time, and confirms its leadership separately for each reader. A
+//! hundred callers would thus queue up for a hundred disk writes. So we pack all waiting proposals
+//! into one log entry, and let all waiting readers share one confirmation.
 
 use std::{sync::Arc, time::Duration};
 
@@ -25,9 +25,9 @@ use crate::{
 const QUEUE_CAPACITY: usize = 4_096;
 /// Size in bytes at which a batch accepts no further proposals.
 const MAX_BATCH_BYTES: usize = 128 * 1024;
-/// Maximum size of a proposal in bytes. A thousand tasks with their parameters take half of it. A
-/// full batch plus the largest proposal must fit into a fabric message, since a larger entry would
-/// reach no follower and block all later ones.
+/// Maximum size of a proposal in bytes; a thousand tasks with their parameters take half of it. A
+/// full batch plus the largest proposal must fit into one network message. A larger entry could
+/// never be sent to the followers, and would block all entries after it.
 const MAX_PROPOSAL_BYTES: usize = 512 * 1024;
 
 type WriteResult = Result<ApplyResponse, ProposeError>;
@@ -61,7 +61,7 @@ impl ProposalBatcher {
         let learner_acks = LearnerAcks::new(&raft, membership);
         calls.tasks.spawn_critical(
             "Raft proposals",
-            write_all(raft, Arc::clone(calls), learner_acks, proposals),
+            run_proposal_batches(raft, Arc::clone(calls), learner_acks, proposals),
         );
         Self { queue }
     }
@@ -78,7 +78,7 @@ impl ProposalBatcher {
 }
 
 /// Writes the queued proposals in batches, one log entry per batch, until the queue closes.
-async fn write_all(
+async fn run_proposal_batches(
     raft: Raft,
     calls: Arc<RaftCalls>,
     mut learner_acks: LearnerAcks,
@@ -92,6 +92,9 @@ async fn write_all(
 
         let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
         let batch_result = write(&raft, ProposalBatch(entries.into()), limit).await;
+
+        // With a single voter, the entry may be on only one disk so far. We wait for the learners'
+        // copies before we report success.
         if let Ok((index, _)) = batch_result {
             learner_acks.wait_for_entry(index, calls.timing()).await;
         }
@@ -187,7 +190,9 @@ pub(crate) struct ReadIndexBatcher {
 impl ReadIndexBatcher {
     pub(super) fn new(raft: Raft, calls: &Arc<RaftCalls>) -> Self {
         let (queue, readers) = mpsc::channel(QUEUE_CAPACITY);
-        calls.tasks.spawn_critical("Raft reads", read_all(raft, Arc::clone(calls), readers));
+        calls
+            .tasks
+            .spawn_critical("Raft reads", run_read_batches(raft, Arc::clone(calls), readers));
         Self { queue }
     }
 
@@ -201,7 +206,7 @@ impl ReadIndexBatcher {
 }
 
 /// Confirms the leadership once for each batch of queued readers, until the queue closes.
-async fn read_all(
+async fn run_read_batches(
     raft: Raft,
     calls: Arc<RaftCalls>,
     mut readers: mpsc::Receiver<oneshot::Sender<u64>>,

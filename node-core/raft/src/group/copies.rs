@@ -1,8 +1,9 @@
 //! Makes a single voter wait until the learners have a copy of each entry.
 //!
-//! A cluster of two has one voter, so that the other node may be away. That node is a *learner*: it
-//! receives the log, but Raft does not wait for it. Entries acknowledged while both nodes were up
-//! must survive the loss of the voter, or a forced recovery would lose them.
+//! A cluster of two has only one voter, so that it keeps working while the other node is off. That
+//! other node is a *learner*: it receives the log, but Raft does not wait for it. If the voter dies
+//! for good, the cluster is recovered from the learner's log, and any entry that had not reached it
+//! is lost. So as long as the learner is up, we wait for it before we acknowledge a proposal.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -25,7 +26,7 @@ pub(crate) struct LearnerAcks {
 
 impl LearnerAcks {
     /// Timeout for a reachable learner to write an entry. It is several times the latency of a slow
-    /// disk, and shorter than the detection of a dead machine.
+    /// disk, and shorter than it takes to detect a dead machine.
     const WRITE_TIMEOUT: Duration = Duration::from_secs(1);
 
     pub(super) fn new(raft: &Raft, membership: watch::Receiver<MembershipSnapshot>) -> Self {
@@ -48,7 +49,7 @@ impl LearnerAcks {
             .wait_for(|metrics| awaited_learners(metrics, membership, lagging, index).is_empty());
         if timeout(timing.stretch(Self::WRITE_TIMEOUT), replication).await.is_err() {
             let missing = awaited_learners(&metrics.borrow(), membership, lagging, index);
-            tracing::warn!(members = ?missing, "voter is reachable but does not replicate");
+            tracing::warn!(members = ?missing, "learner is reachable but does not replicate");
             lagging.extend(missing);
         }
     }
@@ -81,7 +82,7 @@ fn awaited_learners(
     awaited
 }
 
-/// Index of the last entry on the disk of `member`, as far as the leader knows.
+/// Index of the last entry on the disk of `member`, as far as the leader knows; 0 if unknown.
 pub(crate) fn matched_index(metrics: &Metrics, member: RaftId) -> u64 {
     let Some(replication) = &metrics.replication else { return 0 };
 

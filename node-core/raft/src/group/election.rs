@@ -1,8 +1,9 @@
 //! Election timer, with a pre-vote (Ongaro, 2014, section 9.6).
 //!
-//! The timer of openraft 0.9 has a constant timeout, and is used only while there is a single
-//! voter. Otherwise a voter starts an election only after a majority has confirmed that it misses
-//! the leader too, so that one slow or badly connected node cannot depose a leader.
+//! openraft 0.9 has a timer with a constant timeout, which we use only while there is a single
+//! voter. With several voters, a node first asks the others whether they have lost contact with the
+//! leader too, and starts an election only if a majority has. That way one slow or badly connected
+//! node cannot depose a healthy leader.
 
 use std::{
     collections::BTreeSet,
@@ -32,7 +33,7 @@ pub(crate) struct Eligibility {
 
 /// Interval of the timer.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
-/// Greatest number of doublings of the timeout after elections without a winner.
+/// Limit of the exponential backoff: the timeout doubles after each election without a winner.
 const MAX_DOUBLINGS: u32 = 3;
 
 /// Starts elections until the Raft group is closed.
@@ -42,7 +43,8 @@ pub(super) async fn run(group: Weak<RaftGroup>) {
         let stall = timer::pause(TICK_INTERVAL).await;
         let Some(group) = group.upgrade() else { return };
         let timing = group.calls.timing();
-        // Time in which this process did not run says nothing about the leader.
+        // If this process was stalled, it could not have heard the leader, so that time must not
+        // count as silence.
         timing.exclude_stall(stall);
 
         let metrics = group.raft.metrics().borrow().clone();
@@ -99,8 +101,8 @@ impl RaftGroup {
         self.raft.trigger().elect().await.is_ok()
     }
 
-    /// Returns `true` if this node misses the leader too, and would vote for a log that ends at
-    /// `last`, given as term and index.
+    /// Returns `true` if this node has not heard from a leader for a while either, and the
+    /// candidate's log is at least as recent as ours. `last` is its last entry's term and index.
     pub(crate) fn grants_pre_vote(&self, last: (u64, u64)) -> bool {
         let metrics = self.raft.metrics().borrow().clone();
         if metrics.running_state.is_err() || metrics.state == ServerState::Leader {
@@ -108,8 +110,8 @@ impl RaftGroup {
         }
 
         let min_silence = self.election_timeout(&metrics) * 3 / 4;
-        let misses_leader = self.calls.timing().silence() >= min_silence;
-        misses_leader && last >= self.log.last()
+        let is_leader_silent = self.calls.timing().silence() >= min_silence;
+        is_leader_silent && last >= self.log.last()
     }
 
     /// Returns the time without a leader's message after which this node wants a new leader.

@@ -1,13 +1,16 @@
-//! Jobs and schedules on the survivor of two nodes, without a majority.
+//! Keeps jobs and schedules running when a small cluster loses its only voter.
 //!
-//! A small cluster has a single voter, and one other member is that voter's *partner*. When the
-//! partner has evidence that the voter is lost, it creates an [`Overlay`]: a copy of its latest
-//! cluster state, which it changes alone and keeps in a journal file. Proposals and reads of tasks
-//! and schedules go to the overlay, so the code that schedules and runs jobs continues unchanged.
+//! A cluster of two has a single voter, so Raft stops when that node is lost. The voter and one
+//! other member are therefore *partners* that stand in for each other. When the survivor has
+//! evidence that the voter is lost, it creates an [`Overlay`]: a copy of its latest cluster state,
+//! which it changes alone and saves in a journal file. Proposals and reads of tasks and schedules
+//! go to the overlay, so the code that runs jobs need not know about it. The voters do not change,
+//! and all other proposals keep failing.
 //!
-//! Once a majority is back, the member *enters* the overlay: it submits the overlay's changes to
-//! the log, and deletes the overlay. The voters never change, and all other proposals fail as
-//! before.
+//! Once a majority is back, the survivor *merges* the overlay: it submits the overlay's changes to
+//! the Raft log, and deletes the overlay.
+//!
+//! A *job* is a task that runs a program, and a *run* is a job that a schedule has started.
 
 mod journal;
 
@@ -53,14 +56,14 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Evidence that the partner of this node is lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PeerLoss {
-    /// The member is present, or may return soon, or this node is the one that is cut off.
+    /// No evidence: the partner is online or may return soon, or this node is the one cut off.
     #[default]
     Unconfirmed,
-    /// The loss was not observed, but the member's machine refuses connections.
+    /// We did not see the partner go, but its machine refuses connections.
     Presumed,
-    /// The loss was not observed, but the member has been absent for longer than a return takes.
+    /// We did not see the partner go, but it has been offline too long to be on its way back.
     Lasting,
-    /// This node observed the loss, or the member announced it.
+    /// We saw the partner go offline, or it announced that it would.
     Seen,
 }
 
@@ -68,12 +71,13 @@ pub enum PeerLoss {
 #[derive(Debug, Default)]
 pub(crate) struct OverlayStore {
     current: RwLock<Option<RunningOverlay>>,
-    /// Locked during each change of `current`, and while the overlay is entered into the log.
+    /// Locked during each change of `current`, and while the overlay is merged into the log.
     journal: Arc<tokio::sync::Mutex<Journal>>,
     task: Mutex<Option<Task>>,
-    /// Set from the evidence of a loss until the return of the other member.
+    /// Set once there is evidence that the partner is lost. It stays set until the partner returns,
+    /// even if the evidence lapses.
     was_alone: AtomicBool,
-    /// Path and time of the quarantine of a damaged journal.
+    /// Where and when a damaged journal was set aside.
     quarantine: Option<(PathBuf, Instant)>,
 }
 
@@ -100,8 +104,9 @@ impl RunningOverlay {
 }
 
 impl OverlayStore {
-    /// Opens the journal beside the Raft store `store`. The journal is named after the cluster, not
-    /// the generation, so it outlasts a forced recovery and the quarantine of the store.
+    /// Opens the journal beside the Raft store at `store`. Recovering from a lost majority or from
+    /// damage replaces that store. The journal must survive this, so it is named after the cluster
+    /// and not after the store.
     pub(crate) async fn open(
         store: &Path,
         cluster: ClusterId,
@@ -140,7 +145,8 @@ impl OverlayStore {
         self.current.read().as_ref().map(reader)
     }
 
-    /// Returns the clock of the overlay; `None` unless an overlay admits the proposal.
+    /// Returns the overlay's clock; `None` if there is no overlay, or if the proposal is of a kind
+    /// that needs a majority.
     fn clock_if_admitted(&self, proposal: &Proposal) -> Option<u64> {
         match &*self.current.read() {
             Some(running) if running.overlay.admits(proposal) => Some(running.clock()),
@@ -148,7 +154,8 @@ impl OverlayStore {
         }
     }
 
-    /// Stores an entry, and applies it; `None` unless an overlay admits the entry.
+    /// Writes an entry to the journal, applies it to the overlay, and returns the outcome. Returns
+    /// `None` if the entry must go to the Raft log instead.
     fn apply(
         &self,
         journal: &mut Journal,
@@ -190,8 +197,8 @@ impl OverlayStore {
 }
 
 impl RaftGroup {
-    /// Returns `true` if this node runs jobs and schedules outside the log, or has not entered them
-    /// into the log yet.
+    /// Returns `true` if this node runs jobs and schedules without a majority, or has done so and
+    /// has yet to merge the results into the log.
     #[must_use]
     pub fn has_overlay(&self) -> bool {
         self.overlay.current.read().is_some()
@@ -213,23 +220,24 @@ impl RaftGroup {
         }
     }
 
-    /// Returns the clock of [`Self::read_tasks`] in nanoseconds.
+    /// Returns the current time, in nanoseconds, for the state that [`Self::read_tasks`] reads.
     #[must_use]
     pub fn task_clock(&self) -> u64 {
         self.overlay.read(RunningOverlay::clock).unwrap_or_else(|| self.raft_clock())
     }
 
-    /// Returns `true` if the program of a job must not begin before a majority is back.
+    /// Returns `true` if a job must not start until a majority is back. That happens after an
+    /// interrupted merge, when the job may be in the log too, and could otherwise run twice.
     #[must_use]
     pub fn withholds(&self, job: u64) -> bool {
         self.overlay.read(|running| running.overlay.withholds(job)).unwrap_or(false)
     }
 
-    /// Returns `true` if this node may start runs of a schedule. `runs_alone_on` states whether the
-    /// schedule runs on a given node without a majority.
+    /// Returns `true` if this node may start runs of a schedule. `runs_alone_on` tells whether the
+    /// schedule is allowed to run on a given node while that node has no majority.
     ///
-    /// With a single voter, this needs evidence that no other member starts runs in an overlay, or
-    /// has started some that are not in the log.
+    /// In a cluster with a single voter, another member may already have started the same run in
+    /// its overlay, where we cannot see it. To avoid running it twice, we ask that member first.
     pub async fn may_start_runs(&self, runs_alone_on: impl Fn(NodeId) -> bool) -> bool {
         let membership = self.membership.borrow().clone();
         if self.has_overlay() {
@@ -240,13 +248,19 @@ impl RaftGroup {
         let Some(pair) = membership.pair() else { return true };
         let peers: Vec<NodeId> = pair
             .into_iter()
-            .filter(|peer| self.may_have_overlay(&membership, *peer))
+            .filter(|peer| self.must_ask_about_overlay(&membership, *peer))
             .filter(|peer| membership.may_vote(*peer) && runs_alone_on(*peer))
             .collect();
 
         // Each of these members must confirm that it has no overlay; silence is not enough.
         for peer in peers {
-            let response = self.calls.request(peer, None, RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
+            let expected_raft_id = None;
+            let response = self.calls.request(
+                peer,
+                expected_raft_id,
+                RaftRequest::HasOverlay,
+                PROPOSE_TIMEOUT,
+            );
             if !matches!(response.await, Ok(RaftResponse::HasOverlay(false))) {
                 return false;
             }
@@ -255,9 +269,10 @@ impl RaftGroup {
         true
     }
 
-    /// Returns `true` if `peer`, one of the two members that stand in for each other, has to be
-    /// asked whether it has an overlay.
-    fn may_have_overlay(&self, membership: &MembershipSnapshot, peer: NodeId) -> bool {
+    /// Returns `true` if we have to ask `peer`, one of the two partners, whether it has an overlay.
+    /// We do not ask a partner that is known to be lost, because it could never answer.
+    fn must_ask_about_overlay(&self, membership: &MembershipSnapshot, peer: NodeId) -> bool {
+        // A node that is not one of the partners asks whichever of them is online.
         let Some(partner) = membership.partner(self.me) else {
             return membership.alive.contains(&peer);
         };
@@ -265,16 +280,16 @@ impl RaftGroup {
             return false;
         }
 
-        // A failure of the router voids the evidence of a loss, but a laptop that was seen to leave
-        // is still away.
+        // When the router fails, `peer_loss` falls back to `Unconfirmed`, because we may be the one
+        // that is cut off. But if we are stationary and saw a laptop leave, it is still away.
         let has_left = membership.portable.contains(&peer)
             && !membership.portable.contains(&self.me)
-            && self.stays_alone();
+            && self.is_partner_still_lost();
         !has_left
     }
 
-    /// Returns `true` from the evidence of the partner's loss until its return.
-    fn stays_alone(&self) -> bool {
+    /// Returns `true` if the partner was found to be lost at some point, and has not returned.
+    fn is_partner_still_lost(&self) -> bool {
         self.overlay.was_alone.load(Ordering::Relaxed) && self.is_partner_absent()
     }
 
@@ -283,8 +298,9 @@ impl RaftGroup {
         membership.partner(self.me).is_some_and(|partner| !membership.alive.contains(&partner))
     }
 
-    /// Returns `true` if this node has the evidence to continue in place of the voter. A laptop
-    /// must have observed the loss, because its state may be weeks old.
+    /// Returns `true` if the evidence is strong enough for this node to take over from the voter.
+    /// A laptop must have seen the loss itself. Otherwise it may just have been away, with a state
+    /// that is weeks old.
     fn may_stand_in(&self) -> bool {
         let needs_recovery = self.needs_recovery();
         let membership = self.membership.borrow();
@@ -292,7 +308,8 @@ impl RaftGroup {
         match membership.peer_loss {
             PeerLoss::Seen => true,
             PeerLoss::Lasting => !membership.portable.contains(&self.me),
-            // The last member has no partner, and so no evidence.
+            // If all other members were removed, there is no partner to have evidence about. The
+            // last member then takes over if no majority can ever return.
             PeerLoss::Presumed | PeerLoss::Unconfirmed => {
                 let is_last_member = membership.members.keys().eq([&self.me]);
                 needs_recovery && is_last_member
@@ -301,7 +318,7 @@ impl RaftGroup {
     }
 
     /// Returns `true` if the scheduled run `job` was assigned to this node at some moment during
-    /// the call. A `true` result renews the run's lease.
+    /// the call. The caller may then renew the run's lease.
     pub async fn confirms_run(&self, job: u64, queue: &Queue) -> bool {
         let is_assigned_here =
             |state: &ClusterState| state.tasks().get(job).is_some_and(|job| job.runs_on(self.me));
@@ -309,9 +326,9 @@ impl RaftGroup {
         let overlay_verdict =
             self.overlay.read(|running| is_assigned_here(running.overlay.state()));
 
-        // Once the other member's loss was evident, this node keeps the run until that member
-        // returns, even if the evidence lapses, for example because the router restarts.
-        let stays_alone = runs_alone && self.stays_alone();
+        // Once we know that the partner is lost, we keep the run until the partner returns. A
+        // restart of the router makes the evidence lapse, and that must not stop the run.
+        let stays_alone = runs_alone && self.is_partner_still_lost();
         if !stays_alone && !self.may_start_runs(|_| runs_alone).await {
             return false;
         }
@@ -355,7 +372,7 @@ impl RaftGroup {
         task.await.unwrap_or(Some(Err(ProposeError::Unknown)))
     }
 
-    /// Starts the task that creates and enters overlays, until the group is closed.
+    /// Starts the task that creates and merges overlays, until the group is closed.
     pub(super) fn start_overlay_task(self: &Arc<Self>) {
         let task =
             self.calls.tasks.critical("Raft overlay", run_overlay_task(Arc::downgrade(self)));
@@ -372,10 +389,10 @@ impl RaftGroup {
         self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_ok()
     }
 
-    /// Creates an overlay after the loss of the voter, and enters it after the voter's return.
+    /// Creates an overlay when the voter is lost, and merges it when a majority is back.
     async fn reconcile_overlay(&self) -> io::Result<()> {
         let loss = self.membership.borrow().peer_loss;
-        // The flag keeps its value while the partner is absent without evidence of its loss.
+        // If the partner is offline but the evidence has lapsed, the flag keeps its value.
         if !self.is_partner_absent() {
             self.overlay.was_alone.store(false, Ordering::Relaxed);
         } else if loss != PeerLoss::Unconfirmed {
@@ -384,7 +401,7 @@ impl RaftGroup {
 
         if self.has_overlay() {
             if self.catch_up_with_leader().await {
-                self.enter_overlay().await?;
+                self.merge_overlay_into_log().await?;
             }
         } else if self.may_stand_in() && self.voters().is_lost() {
             self.create_overlay().await?;
@@ -406,14 +423,16 @@ impl RaftGroup {
         Ok(())
     }
 
-    /// Enters the overlay into the log and deletes it; it stays if the majority is lost meanwhile.
-    async fn enter_overlay(&self) -> io::Result<()> {
+    /// Merges the overlay into the log, and deletes it. If the majority is lost again meanwhile,
+    /// the overlay stays, and a later round retries.
+    async fn merge_overlay_into_log(&self) -> io::Result<()> {
         let store = Arc::clone(&self.overlay);
         let mut journal = self.lock_journal().await;
         let Some(overlay) = store.read(|running| running.overlay.clone()) else { return Ok(()) };
 
-        // Sealing records that the log may apply the proposals from now on, so it must be on disk
-        // before the first proposal is sent. The journal stays locked until the end.
+        // `seal` turns the overlay's changes into proposals, and notes in the overlay that the log
+        // may have them from now on. That note must be on disk before we send the first one, in
+        // case we crash. The journal stays locked, so that the overlay cannot change meanwhile.
         let sealing = run_blocking(move || {
             let proposals = store.replace(&mut journal, overlay, Overlay::seal)?;
             Ok((proposals, journal))

@@ -3,10 +3,13 @@
 //!
 //! Gossip decides who belongs to the cluster, and the leader makes the Raft group follow, one
 //! change at a time. A new member starts as a *learner*, which receives the log without voting.
-//! After a *probation* of uptime with a complete log it is a *spare*, which may become a voter.
-//! *Portable* computers, such as laptops, vote only in a cluster without *fixed* ones.
+//! Once it has been online and caught up for a while (its *probation*), it is a *spare*, which may
+//! be promoted to voter. *Portable* computers, such as laptops, may vanish at any moment, so they
+//! vote only in a cluster without *fixed* (stationary) ones. *Observers*, whose role is read-only,
+//! never vote.
 //!
-//! The same periodic task expires leases, and withdraws the queued requests of nodes that are gone.
+//! The same periodic task expires leases, and withdraws the lock and barrier requests of nodes that
+//! are offline or have restarted.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -39,18 +42,18 @@ pub struct MembershipSnapshot {
     pub portable: BTreeSet<NodeId>,
     /// Set if this node founded the cluster.
     pub founder: bool,
-    /// Progress of this node's anti-entropy.
+    /// Whether this node has caught up on gossip since it started or woke up.
     pub progress: PeerProgress,
-    /// Current generation of the cluster's Raft group.
+    /// Current generation of the Raft group. A forced recovery replaces the group with a new one.
     pub generation: u64,
-    /// Evidence about the [partner](Self::partner) of this node.
+    /// Evidence that this node's [partner](Self::partner) is lost.
     pub peer_loss: PeerLoss,
 }
 
 impl MembershipSnapshot {
-    /// Returns `true` if the node `me` is the steward for `key`: the member that rendezvous hashing
-    /// selects among the live members, without observers. Always `false` until this node has
-    /// compared its data with the other members.
+    /// Returns `true` if the node `me` is the steward for `key`, that is, the one member in charge
+    /// of that work. It is chosen by rendezvous hashing among the live members except observers.
+    /// Always `false` until this node has caught up on gossip.
     #[must_use]
     pub fn is_steward(&self, me: NodeId, key: &str) -> bool {
         self.progress == PeerProgress::Compared && self.steward(me, key) == Some(me)
@@ -69,8 +72,8 @@ impl MembershipSnapshot {
         members.first_chunk().copied()
     }
 
-    /// Returns the member that runs jobs and schedules in place of `me`, and the reverse, in a
-    /// cluster with a single voter.
+    /// Returns the other half of the pair that covers for each other's jobs and schedules in a
+    /// cluster with a single voter; `None` if `me` is not part of such a pair.
     #[must_use]
     pub fn partner(&self, me: NodeId) -> Option<NodeId> {
         match self.pair()? {
@@ -114,7 +117,7 @@ impl MembershipSnapshot {
     }
 }
 
-/// Progress of the comparison of shared data with the other members.
+/// Progress of catching up on gossip, which a node does by comparing its data with other members.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum PeerProgress {
     /// The comparison is complete, or has timed out.
@@ -130,7 +133,7 @@ pub enum PeerProgress {
 /// Delays before a change of voters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct VoterThresholds {
-    /// Uptime with a complete log after which a learner may vote.
+    /// Time for which a learner must be online and caught up before it may become a voter.
     pub probation: Duration,
     /// Absence after which a voter is replaced.
     pub absence: Duration,
@@ -149,7 +152,7 @@ impl Default for VoterThresholds {
 pub(crate) struct VoterReconciler {
     group: Weak<RaftGroup>,
     thresholds: watch::Receiver<VoterThresholds>,
-    /// Start of each member's uptime with a complete log.
+    /// Time since which each member has been online and caught up with the log.
     healthy_since: BTreeMap<RaftId, Instant>,
     /// Start of each member's absence.
     missing_since: BTreeMap<RaftId, Instant>,
@@ -167,8 +170,8 @@ pub(crate) struct VoterReconciler {
     next_full_query_at: Instant,
 }
 
-/// Number of voters among `members` nodes that may vote: tolerates the loss of one of three and two
-/// of five. More voters would only add disks to wait for.
+/// Returns how many of `members` eligible nodes should be voters. Three voters survive the loss of
+/// one, and five the loss of two. More would only add disks to wait for.
 pub(crate) fn voters_for(members: usize) -> usize {
     match members {
         0..=2 => 1,
@@ -184,14 +187,14 @@ impl VoterReconciler {
     const QUERY_INTERVAL: Duration = Duration::from_millis(500);
     const FULL_QUERY_INTERVAL: Duration = Duration::from_secs(5);
     const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
-    /// Number of entries by which a member may lag, and still count as having a complete log. The
-    /// margin covers the entries in transit.
+    /// Number of entries by which a member may lag, and still count as caught up. The margin covers
+    /// the entries in transit.
     pub(crate) const MAX_LAG: u64 = 100;
     /// Downtime after which a node's queued requests are withdrawn. The delay gives a new leader
     /// time to see every member.
     const WITHDRAW_DELAY: Duration = Duration::from_secs(2);
-    /// Longest probation of a fixed computer while a portable one votes, which may vanish at any
-    /// moment. A new member has stated by then whether it is portable itself.
+    /// Upper limit on a fixed computer's probation while a laptop is a voter. The laptop may vanish
+    /// at any moment, so we wait only until a new member has told us whether it is a laptop too.
     const SHORT_PROBATION: Duration = Duration::from_secs(3);
     /// Timeout of a membership change.
     const CHANGE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -245,9 +248,9 @@ impl VoterReconciler {
 
         let is_founded = metrics.membership_config.membership().voter_ids().next().is_some();
         if !is_founded {
-            self.found_group(group).await;
+            self.initialize_group(group).await;
         } else if metrics.state == ServerState::Leader {
-            Self::expire(group).await;
+            Self::expire_leases(group).await;
             self.update_uptimes(group, metrics);
             self.withdraw_lost_requests(group, metrics).await;
             if let Some(change) = self.next_change(group, metrics).await {
@@ -262,8 +265,9 @@ impl VoterReconciler {
         }
     }
 
-    /// Allows elections only while this node knows the current membership, and reaches a majority
-    /// (G4).
+    /// Allows elections only while this node knows the current membership, and reaches a majority.
+    /// A node that is cut off would otherwise keep raising its term, and depose the leader when it
+    /// returns (invariant G4 in the crate docs).
     fn update_eligibility(group: &RaftGroup, metrics: &Metrics) {
         let is_only_voter = metrics.membership_config.membership().voter_ids().count() == 1;
         let is_membership_current = match group.membership.borrow().progress {
@@ -276,7 +280,7 @@ impl VoterReconciler {
         group.allow_elections(metrics, is_membership_current && has_majority);
     }
 
-    /// Lets the Raft clock run only while the group accepts proposals.
+    /// Pauses the Raft clock, against which deadlines are measured, while proposals cannot succeed.
     fn update_clock(group: &RaftGroup, metrics: &Metrics) {
         // Being reachable is not enough: voters with a full disk are up, but acknowledge nothing.
         let accepts_proposals = group.check_quorum(metrics).is_ok();
@@ -296,19 +300,22 @@ impl VoterReconciler {
         tracing::info!(?change, "changing the Raft membership");
 
         let limit = group.scale_timeout(Self::CHANGE_TIMEOUT);
-        match tokio::time::timeout(limit, group.raft.change_membership(change, true)).await {
+        let retain_as_learners = true;
+        match tokio::time::timeout(limit, group.raft.change_membership(change, retain_as_learners))
+            .await
+        {
             Ok(Ok(_)) => {}
             Ok(Err(error)) => tracing::debug!(%error, "Raft membership change failed"),
             Err(_) => tracing::debug!("Raft membership change timed out"),
         }
     }
 
-    /// Asks the reachable voters for their Raft ids. A voter with an emptied disk has a new id, and
-    /// does not count towards a majority. The leader detects such voters by itself.
+    /// As a non-leader, asks the live voters for their Raft ids. A voter that has lost its store is
+    /// online, but has a new id, and must not count towards a majority.
     async fn probe_voters(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let is_in_doubt = metrics.current_leader.is_none() || group.calls.any_replaced();
         let is_full_query_due = self.next_full_query_at <= Instant::now();
-        let should_probe = is_full_query_due || (is_in_doubt && self.is_query_due());
+        let should_probe = is_full_query_due || (is_in_doubt && self.take_query_turn());
         if !should_probe {
             return;
         }
@@ -334,8 +341,8 @@ impl VoterReconciler {
         futures::future::join_all(requests).await;
     }
 
-    /// Purges the start of a log that is too long, up to the snapshot; if that frees no entries,
-    /// requests the next snapshot.
+    /// Shortens a log that has grown too large, by dropping the entries that the snapshot covers.
+    /// If there are none, requests a new snapshot, so that a later round can drop more.
     async fn purge_log(group: &RaftGroup, metrics: &Metrics) {
         if group.log.bytes() <= RaftGroup::MAX_LOG_BYTES {
             return;
@@ -354,19 +361,23 @@ impl VoterReconciler {
     }
 
     /// Founds the Raft group, if this node founded the cluster and no other member has a group.
-    async fn found_group(&mut self, group: &RaftGroup) {
+    async fn initialize_group(&mut self, group: &RaftGroup) {
         let membership = group.membership.borrow().clone();
         let peers: Vec<NodeId> =
             membership.members.keys().copied().filter(|node| *node != group.me).collect();
         let all_up = peers.iter().all(|node| membership.alive.contains(node));
-        if !membership.founder || !all_up || !self.is_query_due() {
+        if !membership.founder || !all_up || !self.take_query_turn() {
             return;
         }
 
-        // A founder that has lost its store must not found a second group (G1).
+        // A founder that has lost its store looks like a new one. To avoid founding a second group,
+        // every other member must confirm that it has none (invariant G1 in the crate docs).
+        let expected_raft_id = None;
         for node in peers {
-            let response =
-                group.calls.request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT).await;
+            let response = group
+                .calls
+                .request(node, expected_raft_id, RaftRequest::Identify, Self::REQUEST_TIMEOUT)
+                .await;
             if !matches!(response, Ok(RaftResponse::Identity { founded: false, .. })) {
                 return;
             }
@@ -379,8 +390,8 @@ impl VoterReconciler {
         }
     }
 
-    /// Returns `true` if a query is due, and schedules the next one in that case.
-    fn is_query_due(&mut self) -> bool {
+    /// Rate-limits the queries for Raft ids: returns `true` at most once per `QUERY_INTERVAL`.
+    fn take_query_turn(&mut self) -> bool {
         let now = Instant::now();
         let is_due = self.next_query_at <= now;
         if is_due {
@@ -389,7 +400,7 @@ impl VoterReconciler {
         is_due
     }
 
-    /// Records the start of each member's uptime with a complete log, or of its absence.
+    /// Updates `healthy_since` and `missing_since` for all members.
     fn update_uptimes(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let now = Instant::now();
         let membership = group.membership.borrow();
@@ -430,7 +441,8 @@ impl VoterReconciler {
         !membership.members.contains_key(&node) || has_new_id
     }
 
-    /// Returns the next membership change, if one is due.
+    /// Returns the next membership change, if one is due. If this leader has to give up its own
+    /// vote, it does so right here, and returns `None`.
     async fn next_change(
         &mut self,
         group: &RaftGroup,
@@ -450,7 +462,7 @@ impl VoterReconciler {
             members.nodes().map(|(id, peer)| (*id, peer.node())).collect();
 
         // Learners are added and removed before any voter changes.
-        if self.is_query_due()
+        if self.take_query_turn()
             && let Some(newcomer) = self.find_learner(group, &nodes).await
         {
             return Some(ChangeMembers::AddNodes(BTreeMap::from([newcomer])));
@@ -466,7 +478,7 @@ impl VoterReconciler {
             return Some(ChangeMembers::RemoveNodes(gone_learners));
         }
 
-        // A leader that has become an observer passes on its vote (G9).
+        // Observers must not vote, so a leader that was demoted to observer hands over its vote.
         if !membership.may_vote(group.me) {
             group.leave(Self::CHANGE_TIMEOUT).await;
             return None;
@@ -522,7 +534,7 @@ impl VoterReconciler {
         Some(ready.into_iter().collect())
     }
 
-    /// Returns `true` if the member has been up with a complete log for at least `duration`.
+    /// Returns `true` if the member has been online and caught up for at least `duration`.
     fn is_healthy_for(&self, id: RaftId, duration: Duration) -> bool {
         self.healthy_since.get(&id).is_some_and(|since| since.elapsed() >= duration)
     }
@@ -614,8 +626,11 @@ impl VoterReconciler {
                 continue;
             }
 
-            let response =
-                group.calls.request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT).await;
+            let expected_raft_id = None;
+            let response = group
+                .calls
+                .request(node, expected_raft_id, RaftRequest::Identify, Self::REQUEST_TIMEOUT)
+                .await;
             let Ok(RaftResponse::Identity { id, .. }) = response else { continue };
 
             self.reported_ids.insert(node, id);
@@ -649,8 +664,8 @@ impl VoterReconciler {
         }
     }
 
-    /// Withdraws the queued requests of this node's earlier process, once the Raft group has a
-    /// leader.
+    /// Withdraws the lock and barrier requests that this node queued before it restarted, because
+    /// nobody is waiting for them any more. This needs a leader, and a fully replayed log.
     async fn withdraw_stale_requests(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let LogEnd { index, revision: startup_revision } = group.initial_end;
         if self.is_cleaned_up || metrics.current_leader.is_none() || group.applied() < index {
@@ -669,23 +684,23 @@ impl VoterReconciler {
         self.is_cleaned_up = withdraw_requests_of(group, group.me, startup_revision).await;
     }
 
-    /// Withdraws the queued requests of nodes that are gone.
+    /// Withdraws the lock and barrier requests of nodes that are offline or have left the group.
     async fn withdraw_lost_requests(&self, group: &RaftGroup, metrics: &Metrics) {
-        let mut present_nodes = BTreeSet::from([group.me]);
+        let mut online_nodes = BTreeSet::from([group.me]);
         for (id, peer) in metrics.membership_config.membership().nodes() {
             if !self.is_missing_for(*id, Self::WITHDRAW_DELAY) {
-                present_nodes.insert(peer.node());
+                online_nodes.insert(peer.node());
             }
         }
 
         let revision = *group.revision().borrow();
-        for node in nodes_with_requests(group, |holder, _| !present_nodes.contains(&holder.node)) {
+        for node in nodes_with_requests(group, |holder, _| !online_nodes.contains(&holder.node)) {
             withdraw_requests_of(group, node, revision).await;
         }
     }
 
     /// Proposes the end of each expired lease.
-    async fn expire(group: &RaftGroup) {
+    async fn expire_leases(group: &RaftGroup) {
         let now = Instant::now();
         let expired_leases: Vec<ActiveLease> = group
             .leases()
