@@ -1,4 +1,4 @@
-//! Parsing of typed addresses, multiaddress helpers, and selection of addresses to dial or publish.
+//! Parses addresses that users enter, and selects the addresses to dial or publish.
 //!
 //! A *multiaddress* is libp2p's form of an address, such as `/ip4/192.168.1.5/tcp/4000`. A
 //! link-local IPv6 address also needs a *zone*, the local interface through which it is reached.
@@ -82,6 +82,7 @@ impl TypedAddress {
         };
 
         if let Ok(ip) = host.parse::<IpAddr>() {
+            // The user gave no zone, so a link-local address is tried on every interface.
             let zones = if is_link_local(ip) { interfaces::zones() } else { Vec::new() };
             return Ok(multiaddrs(ip, port, &zones));
         }
@@ -122,10 +123,11 @@ fn split_host_and_port(text: &str) -> Option<(&str, u16)> {
 /// Returns the multiaddresses of a TCP port; a link-local address yields one per interface in
 /// `zones`.
 fn multiaddrs(ip: IpAddr, port: u16, zones: &[u32]) -> Vec<Multiaddr> {
+    let flow_info = 0;
     match ip {
         IpAddr::V6(v6) if is_link_local(ip) => zones
             .iter()
-            .map(|zone| from_socket_addr(SocketAddrV6::new(v6, port, 0, *zone).into()))
+            .map(|zone| from_socket_addr(SocketAddrV6::new(v6, port, flow_info, *zone).into()))
             .collect(),
         _ => vec![tcp(ip, port)],
     }
@@ -156,7 +158,8 @@ pub(super) fn from_socket_addr(socket: SocketAddr) -> Multiaddr {
 pub(super) fn zoned_socket_addr(address: &Multiaddr) -> Option<SocketAddr> {
     let Some(Protocol::Ip6zone(zone)) = address.iter().next() else { return None };
     let IpAddr::V6(ip) = ip_of(address)? else { return None };
-    Some(SocketAddrV6::new(ip, tcp_port(address)?, 0, zone.parse().ok()?).into())
+    let flow_info = 0;
+    Some(SocketAddrV6::new(ip, tcp_port(address)?, flow_info, zone.parse().ok()?).into())
 }
 
 /// Replaces the TCP port of an address; `None` without a TCP port.
@@ -203,7 +206,8 @@ pub(super) fn without_peer(address: &Multiaddr) -> Multiaddr {
     address.iter().filter(|part| !matches!(part, Protocol::P2p(_))).collect()
 }
 
-/// Parses the multiaddresses with an IP address, without peer ids and duplicates.
+/// Parses multiaddresses and strips their peer ids. Skips duplicates, malformed texts, and
+/// addresses without an IP address.
 pub(super) fn parse_all(texts: &[String]) -> Vec<Multiaddr> {
     let mut addresses = Vec::new();
     for text in texts {
@@ -243,7 +247,8 @@ pub(super) fn dialable_addresses(
         .collect()
 }
 
-/// Returns `true` if a peer has only loopback addresses, or shares another IP with this node.
+/// Returns `true` if a peer has only loopback addresses, or has a non-loopback IP address that this
+/// node has too.
 fn may_be_on_this_machine(peer_addresses: &[Multiaddr], own_addresses: &[Multiaddr]) -> bool {
     if peer_addresses.iter().all(is_loopback) {
         return true;

@@ -195,7 +195,8 @@ fn name_server(server: &SocketAddr) -> NameServerConfig {
         connection.port = server.port();
     }
 
-    NameServerConfig::new(server.ip(), true, connections.into())
+    let trust_negative_responses = true;
+    NameServerConfig::new(server.ip(), trust_negative_responses, connections.into())
 }
 
 /// Returns the targets of the SRV records, best priority first; empty without such records.

@@ -59,11 +59,15 @@ impl Listeners {
         };
         let ips = supported_ips(ips);
         if configured_port == 0 {
-            return Self::bind_all(swarm, network, ips, any_port, None);
+            let missing_port = None;
+            return Self::bind_all(swarm, network, ips, any_port, missing_port);
         }
 
         match check_free(network, &ips, configured_port) {
-            Ok(()) => Self::bind_all(swarm, network, ips, |_| configured_port, None),
+            Ok(()) => {
+                let missing_port = None;
+                Self::bind_all(swarm, network, ips, |_| configured_port, missing_port)
+            }
             Err(error) if configured_port == default_port && is_port_unavailable(&error) => {
                 tracing::info!(%network, %error, "default port refused: using another");
                 Self::bind_all(swarm, network, ips, any_port, Some(configured_port))
@@ -98,6 +102,7 @@ impl Listeners {
             return;
         }
 
+        // The port must be free twice in a row, in case its owner is only restarting.
         *next_check = now + PORT_POLL_INTERVAL;
         let was_free = *is_free;
         *is_free = check_free(*network, ips, *port).is_ok();
@@ -154,8 +159,8 @@ fn listen<B: NetworkBehaviour>(
     Ok(ids)
 }
 
-/// Returns a port that is free on all `ips`; 0, which selects any port, for a single address or
-/// after too many attempts.
+/// Returns a port that is free on all `ips`. Returns 0, which lets the system choose, if there is
+/// only one address or if no common port was found.
 fn any_port(ips: &[IpAddr]) -> u16 {
     let [first_ip, other_ips @ ..] = ips else { return 0 };
     if other_ips.is_empty() {

@@ -8,8 +8,8 @@
 //!
 //! # Resource bounds
 //!
-//! - 128 connections, 32 per address and 4 per peer, with 8 streams of a 256 KiB window: 256 MiB if
-//!   all windows fill at once, although readers drain them continuously.
+//! - 128 connections, 32 per address and 4 per peer. Each has up to 8 streams that buffer 256 KiB,
+//!   so the worst case is 256 MiB. In practice, readers drain the buffers continuously.
 //! - 256 connections in their handshake, 32 per address, for eight seconds at most.
 //! - 20 requests a second per address and 200 in total; 64 may wait for the driver.
 
@@ -67,19 +67,19 @@ use super::{
 /// Command to the lobby.
 #[derive(Debug)]
 pub(super) enum LobbyCommand {
-    /// Sends a request to a node.
+    /// Sends a request to a node. The result is reported to the driver under `ticket`.
     Request {
         ticket: Ticket,
         to: NodeId,
         request: LobbyRequest,
     },
-    /// Records lobby addresses listed for a node.
+    /// Records lobby addresses at which a node is said to listen.
     Located(NodeId, Vec<String>),
-    /// Answers a request.
+    /// Answers the incoming request that was passed to the driver with this ticket.
     Answer(Ticket, LobbyAnswer),
-    /// Sets the description of this node that is sent to addresses typed by a person.
+    /// Sets the greeting with which this node introduces itself at an address that a user entered.
     SetHello(Hello),
-    /// Checks the paths to and from all known nodes.
+    /// Tests whether this node can reach the nodes that it knows, and whether they can reach it.
     Check {
         fabric_port: u16,
         /// Start of the multicast check that preceded this command.
@@ -88,7 +88,7 @@ pub(super) enum LobbyCommand {
     },
     /// Reports the state of discovery.
     Report(oneshot::Sender<LobbyReport>),
-    /// Processes a sighting of a duplicate identity.
+    /// Acts as if another process with this node's id had been seen at this address.
     #[cfg(test)]
     Suspect(SocketAddr),
     /// Finds the node at one of these addresses.
@@ -100,6 +100,7 @@ pub(super) enum LobbyCommand {
 #[derive(Debug, Default)]
 pub(super) struct LobbyReport {
     pub(super) sources: Vec<SourceReport>,
+    /// Nodes that recently spoke a protocol version that this node does not support.
     pub(super) other_versions: Vec<NodeId>,
     pub(super) port: Option<u16>,
 }
@@ -109,28 +110,30 @@ pub(super) struct LobbyParts {
     pub(super) swarm: Swarm<LobbyBehaviour>,
     pub(super) listeners: Listeners,
     pub(super) node: NodeId,
-    /// Send queues of members connected in the fabric.
+    /// Send queues of the fabric (the members' network). The lobby only checks them to see which
+    /// members are connected already, and so need not be searched for.
     pub(super) table: SendQueues,
     pub(super) book: AddressBook,
     /// Queue to the driver.
     pub(super) events: mpsc::Sender<NetEvent>,
-    /// Publishes the addresses of the lobby to instances on this machine.
+    /// Passes the lobby's addresses to the `same_machine` task; `None` if that discovery is off.
     pub(super) published_addresses: Option<watch::Sender<Vec<String>>>,
-    /// Other instances on this machine.
+    /// Lists of the other nodes on this machine, from the `same_machine` task.
     pub(super) neighbours: mpsc::Receiver<same_machine::LocalInstances>,
-    /// Configured places to search for nodes.
+    /// Discovery settings: the addresses and DNS names at which to look for nodes.
     pub(super) search: Search,
     /// Results of DNS lookups.
     pub(super) lookups: mpsc::Receiver<DnsLookup>,
     pub(super) instance: ProcessInstance,
     /// Dropped with the lobby, which ends dependent tasks.
     pub(super) alive: watch::Sender<()>,
-    /// Queue of sightings of a duplicate identity.
+    /// Reports addresses at which another process seems to use this node's id.
     pub(super) sightings: mpsc::Sender<DuplicateSighting>,
+    /// State of multicast discovery.
     pub(super) beacons: Beacons,
 }
 
-/// Task of the lobby.
+/// Task of the lobby. Fields without a comment are described in `LobbyParts`, or by their type.
 pub(super) struct Lobby {
     swarm: Swarm<LobbyBehaviour>,
     listeners: Listeners,
@@ -140,17 +143,20 @@ pub(super) struct Lobby {
     outbox: DriverOutbox,
     published_addresses: Option<watch::Sender<Vec<String>>>,
     neighbours: mpsc::Receiver<same_machine::LocalInstances>,
+    /// Results of resolving the configured addresses, which may contain host names.
     resolved: mpsc::Receiver<Resolved>,
     requests: LobbyRequests,
     discovery: Discovery,
     dials: DialAttempts,
     checks: PeerChecks,
+    /// Finished tests of other nodes' ports, which those nodes asked for.
     probe_results: mpsc::Receiver<ProbedQuestion>,
     search: Search,
     lookups: mpsc::Receiver<DnsLookup>,
     sightings: mpsc::Sender<DuplicateSighting>,
     beacons: Beacons,
     _alive: watch::Sender<()>,
+    /// Addresses on which the lobby currently listens.
     listening: Vec<Multiaddr>,
 }
 
@@ -158,7 +164,7 @@ impl Lobby {
     pub(super) fn new(parts: LobbyParts) -> Self {
         let now = Instant::now();
         let mut search = parts.search;
-        let (dials, resolved) = DialAttempts::new(search.targets(now));
+        let (dials, resolved) = DialAttempts::new(search.take_targets(now));
         let (checks, probe_results) = PeerChecks::new(parts.instance);
 
         Self {
@@ -209,7 +215,7 @@ impl Lobby {
         }
     }
 
-    /// Handles a new listing of the other instances on this machine.
+    /// Handles a new list of the other nodes on this machine.
     fn on_neighbours(&mut self, listing: same_machine::LocalInstances) {
         let (instances, error) = match listing {
             Ok(instances) => (instances, None),
@@ -262,8 +268,8 @@ impl Lobby {
                     && let Some(peer) = peer_id
                     && let Some(node) = node_of(&peer)
                 {
-                    // Another node has this address now. Its response ends the attempts at all
-                    // other addresses, so the address must not be dialled again.
+                    // Another node has this address now. The first answer to a dial cancels the
+                    // attempts at all other addresses, so keeping it could fail every later dial.
                     self.book.remove_lobby_address(node, &address::without_peer(address));
                 }
 
@@ -327,7 +333,8 @@ impl Lobby {
         }
     }
 
-    /// Passes the lobby's addresses to multicast, to this machine's instances and to the driver.
+    /// Passes the lobby's addresses to multicast, to other nodes on this machine, and to the
+    /// driver.
     fn publish_listen_addresses(&mut self) {
         let mut sockets = Vec::new();
         for listening in &self.listening {
@@ -339,7 +346,8 @@ impl Lobby {
         }
         self.beacons.set_listening(sockets);
 
-        let addresses = address::publishable_addresses(&self.listening, true);
+        let include_loopback = true;
+        let addresses = address::publishable_addresses(&self.listening, include_loopback);
         if let Some(sender) = &self.published_addresses {
             sender.send_replace(addresses.clone());
         }

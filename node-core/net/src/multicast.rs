@@ -1,10 +1,10 @@
-//! Multicast discovery on the LAN: announces the node, checks that multicast passes, and detects a
-//! duplicate identity.
+//! Multicast discovery on the LAN: announces the node, tests whether multicast works, and notices
+//! another machine that uses this node's id.
 //!
-//! A beacon is a multicast DNS question for a name that no host owns. Other programs therefore do
-//! not answer, and firewalls that pass multicast DNS pass beacons, too. A node is located by the
-//! source address of its beacon, because the addresses that the node lists arrive later and may be
-//! unreachable from here.
+//! A node announces itself with a *beacon*, which has the form of a multicast DNS question for a
+//! name that no host owns. Other programs therefore do not answer, and firewalls that pass
+//! multicast DNS pass beacons too. We dial a node at the source address of its beacon, because the
+//! addresses that the node reports about itself arrive later and may be unreachable from here.
 //!
 //! Each link (an interface and an address family) has separate sockets, and a failed socket is
 //! reopened periodically. A failure on one link thus leaves the other links intact, and its
@@ -55,10 +55,10 @@ const CHECK_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// same time.
 const RECEIVE_CAPACITY: usize = 256;
 
-/// Address at which a duplicate identity was seen.
+/// Unconfirmed sign that another machine runs with this node's id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct DuplicateSighting {
-    /// Lobby of the other machine.
+    /// Address of the other machine's lobby (its port for discovery and joining).
     pub(super) lobby: SocketAddr,
 }
 
@@ -95,8 +95,8 @@ impl Beacons {
 
     /// Returns the nodes that recently announced themselves. A missing announcement may have been
     /// lost and does not mean that the node is gone.
-    pub(super) fn present(&self) -> BTreeSet<NodeId> {
-        self.with(|state| state.present(Instant::now()))
+    pub(super) fn recently_heard(&self) -> BTreeSet<NodeId> {
+        self.with(|state| state.recently_heard(Instant::now()))
     }
 
     /// Returns the time of the last beacon sent.
@@ -104,7 +104,7 @@ impl Beacons {
         self.with(|state| state.last_sent())
     }
 
-    /// Returns the fault of multicast if no link is usable.
+    /// Returns an error message if multicast fails on every link.
     pub(super) fn fault(&self) -> Option<String> {
         self.with(|state| state.fault())
     }
@@ -118,6 +118,8 @@ impl Beacons {
             self.with(|state| state.schedule_queries(Instant::now()));
             self.0.wake.notify_one();
 
+            // Stop waiting early once all known nodes have answered. If no node is known yet, wait
+            // the full time, to give unknown nodes a chance.
             while Instant::now() < deadline && !self.with(|state| state.all_answered(started_at)) {
                 tokio::time::sleep(CHECK_POLL_INTERVAL).await;
             }
@@ -129,6 +131,7 @@ impl Beacons {
         self.with(|state| state.checks(started_at))
     }
 
+    /// Runs `change` with the state locked.
     fn with<R>(&self, change: impl FnOnce(&mut BeaconState) -> R) -> R {
         change(&mut self.0.state.lock())
     }
@@ -168,10 +171,11 @@ pub(super) async fn run(
         };
         tokio::select! {
             () = tokio::time::sleep_until(wake_at.into()) => {}
-            // The addresses may have changed.
+            // This machine's addresses may have changed, so list the interfaces again at once.
             () = beacons.0.wake.notified() => next_poll = now,
             Some(ReceivedBeacon { link, beacon, from: mut lobby }) = beacon_receiver.recv() => {
-                // The sender's lobby is at the datagram's source address and the announced port.
+                // The sender's lobby is at the datagram's source address and the announced
+                // port.
                 lobby.set_port(beacon.port);
                 let from = lobby.ip();
 
@@ -183,7 +187,8 @@ pub(super) async fn run(
                         beacons.0.received.notify_one();
                     }
                     BeaconMeaning::Duplicate => {
-                        // If the queue is full, it already holds a sighting of the duplicate.
+                        // If the queue is full, it already holds a sighting of the
+                        // duplicate.
                         let _ = sightings.try_send(DuplicateSighting { lobby });
                     }
                 }
@@ -240,7 +245,8 @@ async fn receive_beacons(
     link: MulticastLink,
     arrivals: mpsc::Sender<ReceivedBeacon>,
 ) {
-    let mut buffer = [0; packet::MAX_LEN];
+    // Other programs send longer datagrams, and on Windows one that does not fit is an error.
+    let mut buffer = vec![0; usize::from(u16::MAX)];
     while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
         let Some(beacon) = buffer.get(..length).and_then(Beacon::decode) else { continue };
         if arrivals.send(ReceivedBeacon { link: link.clone(), beacon, from }).await.is_err() {

@@ -14,11 +14,11 @@ use super::{
 };
 
 /// Returns the networks with a default gateway. If there are none, returns all networks except
-/// those of containers and virtual machines, which travel with a computer.
+/// those of containers and virtual machines, which are the same wherever the computer is.
 ///
-/// Sends no packets. A network is therefore missing until the system has resolved the hardware
-/// address of its router, which a probe of the uplink causes at the latest. Routers are found only
-/// on Linux.
+/// This only reads the system's tables, and sends no packets. A network is therefore missing until
+/// the system has learned its router's hardware address, at the latest during the next
+/// `probe_uplink`. Routers are found only on Linux.
 #[must_use]
 pub fn local_networks() -> Vec<NetworkId> {
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
@@ -44,7 +44,8 @@ fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<
                 routed_networks.push(NetworkId::new(address.ip, address.prefixlen, Some(mac)));
             }
         } else if !address.ip.is_link_local() && !is_guest_bridge(name) {
-            unrouted_networks.push(NetworkId::new(address.ip, address.prefixlen, None));
+            let router_mac = None;
+            unrouted_networks.push(NetworkId::new(address.ip, address.prefixlen, router_mac));
         }
     }
 
@@ -56,8 +57,8 @@ fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<
 
 /// Returns the last known hardware address of a neighbour, from the text of `/proc/net/arp`.
 ///
-/// Unconfirmed entries count too: the entry of a router keeps its address while the router
-/// restarts, and the system drops all entries when the link goes down.
+/// Unconfirmed entries count too, so that a network is still recognised while its router restarts.
+/// They cannot stem from another network, because the system drops them when the link goes down.
 fn last_mac_of(neighbours: &str, interface: &str, ip: Ipv4Addr) -> Option<[u8; 6]> {
     for line in neighbours.lines() {
         let fields: Vec<&str> = line.split_whitespace().collect();

@@ -16,10 +16,10 @@ use super::limits::{MAX_RATE_LIMITED_ADDRESSES, REQUESTS_IN_TOTAL, REQUESTS_PER_
 
 /// Rate limit of lobby requests, per source address and in total.
 ///
-/// Peer ids are no basis for the limit, because a peer can create any number of them.
+/// The limit goes by address rather than by peer id, because a peer can create any number of ids.
 #[derive(Debug)]
 pub(super) struct RequestRates {
-    /// Zero of the buckets' clock.
+    /// The buckets measure time in nanoseconds since this instant.
     start: Instant,
     total: Bucket,
     addresses: BTreeMap<IpAddr, Bucket>,
@@ -30,7 +30,7 @@ impl RequestRates {
         Self { start: now, total: Bucket::default(), addresses: BTreeMap::new() }
     }
 
-    /// Takes a token for a request from `address`; returns `false` beyond the rates.
+    /// Takes a token for a request from `address`. Returns `false` if either limit is exceeded.
     pub(super) fn take(&mut self, address: IpAddr, now: Instant) -> bool {
         let now_nanos = now.saturating_duration_since(self.start).saturating_nanos();
 
@@ -45,8 +45,9 @@ impl RequestRates {
 
         // The address is checked first, so that its excess requests do not use up the total.
         let bucket = self.addresses.entry(address).or_default();
-        bucket.take(now_nanos, &quota(REQUESTS_PER_ADDRESS), 1) == 1
-            && self.total.take(now_nanos, &quota(REQUESTS_IN_TOTAL), 1) == 1
+        let tokens = 1;
+        bucket.take(now_nanos, &quota(REQUESTS_PER_ADDRESS), tokens) == tokens
+            && self.total.take(now_nanos, &quota(REQUESTS_IN_TOTAL), tokens) == tokens
     }
 }
 

@@ -37,21 +37,21 @@ pub fn make_private(dir: &Path) -> io::Result<bool> {
     create_private(dir)?;
     let dir = dir.canonicalize()?;
     let metadata = fs::metadata(&dir)?;
-    let is_open = metadata.mode() & 0o077 != 0;
+    let others_have_access = metadata.mode() & 0o077 != 0;
 
-    // Closing a shared folder would lock out everyone else who depends on it.
-    if is_open && metadata.mode() & STICKY != 0 {
+    // Making a shared folder private would lock out everyone else who depends on it.
+    if others_have_access && metadata.mode() & STICKY != 0 {
         let problem = "all users share it; choose a folder inside it";
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
     }
 
-    if is_open && metadata.uid() == rustix::process::getuid().as_raw() {
+    if others_have_access && metadata.uid() == rustix::process::getuid().as_raw() {
         fs::set_permissions(&dir, fs::Permissions::from_mode(metadata.mode() & 0o7700))?;
     }
 
     // Some file systems, such as exFAT, accept a mode and ignore it.
     check_private(&dir)?;
-    Ok(is_open)
+    Ok(others_have_access)
 }
 
 /// Creates `dir` if missing, and returns `false`: on these systems it inherits its access rights.
@@ -79,8 +79,8 @@ pub fn sync(dir: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The error of the operating system; a part may be deleted. A folder in which a disk is mounted is
-/// refused, and stays as it is.
+/// The error of the operating system; some of the content may be deleted by then. A folder in which
+/// a disk is mounted is refused, and stays as it is.
 pub fn remove(dir: &Path) -> io::Result<()> {
     // An empty folder needs no search for mounts.
     if fs::remove_dir(dir).is_ok() {
@@ -134,7 +134,7 @@ fn make_writable(_: &Path) -> io::Result<()> {
 ///
 /// # Errors
 ///
-/// The violated condition.
+/// `PermissionDenied`, saying which condition is not met, or the error of the operating system.
 #[cfg(unix)]
 pub fn check_private(dir: &Path) -> io::Result<()> {
     use std::os::unix::fs::MetadataExt as _;

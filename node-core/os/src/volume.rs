@@ -1,8 +1,9 @@
 //! Free space and write access of the volume that contains a folder.
 //!
-//! A store stops when its writes fail. [`probe`] tells why the volume refuses them, and whether the
-//! store can resume. The module also replaces small files atomically, by writing a *draft* beside
-//! the file and renaming it. All functions block the thread.
+//! The node's stores (its database and its Raft log) stop when their writes fail. [`probe`] tells
+//! why the volume refuses writes, and whether a store can resume. The module also replaces small
+//! files atomically, by writing a *draft* beside the file and renaming it. All functions block the
+//! thread.
 
 use std::{
     fs,
@@ -20,7 +21,7 @@ pub enum VolumeRefusal {
         free_bytes: u64,
     },
     /// The volume is mounted read-only.
-    #[error("the disk can only be read")]
+    #[error("the disk is read-only")]
     ReadOnly,
     /// Writes fail for another reason.
     #[error("the disk fails: {reason}")]
@@ -174,8 +175,8 @@ pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
     room(folder).filter(|(_, total)| *total > 0)
 }
 
-/// Returns the free bytes below which a volume of `capacity` bytes counts as almost full: a tenth,
-/// and at most 10 GiB.
+/// Returns how many bytes should stay free on a volume of `capacity` bytes: a tenth, but at most
+/// 10 GiB. With less free space, the volume counts as almost full.
 #[must_use]
 pub fn reserve(capacity: u64) -> u64 {
     (capacity / 10).min(10 << 30)

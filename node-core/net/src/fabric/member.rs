@@ -3,7 +3,8 @@
 //! A member can have several connections at once, because both sides may dial at the same time, and
 //! because a late heartbeat causes a new dial. Each *lane* (a long-lived stream for one kind of
 //! traffic) moves to the newest connection. A *tunnel* (a client's byte stream) cannot move, so an
-//! older connection is kept while it has tunnels and answers probes.
+//! older connection is kept while it has tunnels and answers *probes*: empty streams that are
+//! opened only to test that the connection still works.
 
 use std::{
     sync::{
@@ -30,7 +31,7 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct ConnectedMember {
     pub(super) peer: PeerId,
-    /// Writers and readers, present once the member is reported as connected.
+    /// Writers and readers; `None` until the member is reported to the node as connected.
     pub(super) streams: Option<MemberStreams>,
     /// Streams that the peer opened before the member was reported as connected.
     pub(super) pending_streams: Vec<PendingStream>,
@@ -59,15 +60,16 @@ pub(super) struct MemberStreams {
 #[derive(Debug)]
 struct Connection {
     id: ConnectionId,
+    /// When the connection was established.
     since: Instant,
-    /// Set if the driver requested the connection.
+    /// Set if the connection comes from a dial that this node's state machine asked for.
     is_requested: bool,
     /// Set while the peer writes on the connection: data has arrived, and no stream ended since.
     is_active: Arc<AtomicBool>,
     streams: [LaneSlot; Lane::COUNT],
-    /// Has one further reference for each open tunnel.
+    /// Counts the open tunnels: each holds a clone of this `Arc`.
     tunnels: Arc<()>,
-    /// Result of the latest probe.
+    /// Completes when the latest probe is answered; the sender is dropped if the probe fails.
     probe: Option<oneshot::Receiver<()>>,
     /// Set if the latest finished probe got no answer.
     is_silent: bool,
@@ -109,8 +111,8 @@ impl ConnectedMember {
         });
     }
 
-    /// Removes a closed connection. Returns `Some(true)` if the driver had requested the
-    /// connection, and `None` if the connection is unknown.
+    /// Removes a closed connection. Returns its `is_requested` flag, or `None` if the connection is
+    /// unknown.
     pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<bool> {
         let index = self.connections.iter().position(|connection| connection.id == id)?;
         let connection = self.connections.remove(index);
@@ -156,6 +158,7 @@ impl ConnectedMember {
 
     /// Records a broken or refused outgoing stream.
     pub(super) fn on_stream_broken(&mut self, id: ConnectionId, lane: Lane) {
+        // A `Ready` stream has not been used yet, so it cannot be the one that broke.
         if let Some(slot) = self.slot(id, lane)
             && !matches!(slot, LaneSlot::Ready(_))
         {
@@ -216,7 +219,9 @@ impl ConnectedMember {
             connection.is_silent = match last_result {
                 // The last probe is still on its way.
                 Some(Err(TryRecvError::Empty)) => continue,
+                // It failed.
                 Some(Err(TryRecvError::Closed)) => true,
+                // It was answered, or there has been no probe yet.
                 Some(Ok(())) | None => false,
             };
 
@@ -228,18 +233,21 @@ impl ConnectedMember {
         probes
     }
 
-    /// Returns the connections that are older than the one on which the peer writes. After crossing
-    /// dials, that need not be our newest. There are none until the newest has been open for
-    /// [`REDUNDANT_CONNECTION_GRACE`], in which both sides move their lanes.
+    /// Returns the connections that can be closed, because the peer now writes on a newer one.
     ///
-    /// A working connection with tunnels is not redundant. One late heartbeat is enough for a new
-    /// connection, and must not break the upload that delayed it.
+    /// We go by the connection that the peer uses, not by our newest: if both sides dialled at
+    /// once, they may disagree about which is newer. Nothing is closed until the newest connection
+    /// is [`REDUNDANT_CONNECTION_GRACE`] old, so that both sides have time to move their lanes.
+    ///
+    /// A working connection with tunnels stays open. For example, a large upload can delay a
+    /// heartbeat, which causes a new dial. Closing the old connection would break that upload.
     pub(super) fn redundant_connections(&self, now: Instant) -> Vec<ConnectionId> {
         let Some(newest) = self.connections.last() else { return Vec::new() };
         if now.saturating_duration_since(newest.since) < REDUNDANT_CONNECTION_GRACE {
             return Vec::new();
         }
 
+        // The index of the newest connection that the peer writes on is the number of older ones.
         let older_count = self
             .connections
             .iter()
@@ -247,11 +255,11 @@ impl ConnectedMember {
             .unwrap_or(0);
 
         let mut redundant = Vec::new();
-        let mut draining = 0;
+        let mut kept_for_tunnels = 0;
         for connection in self.connections.iter().take(older_count) {
             let is_needed = connection.has_tunnels() && !connection.is_silent;
-            if is_needed && draining < MAX_DRAINING_CONNECTIONS {
-                draining += 1;
+            if is_needed && kept_for_tunnels < MAX_DRAINING_CONNECTIONS {
+                kept_for_tunnels += 1;
             } else {
                 redundant.push(connection.id);
             }
@@ -279,7 +287,8 @@ impl ConnectedMember {
         }
     }
 
-    /// Moves the writers to the newest connections with an open stream (L1).
+    /// Moves each lane's writer to the newest connection that has an open stream for it. An older
+    /// connection may be dead without reporting an error (invariant L1 in `lanes`).
     fn switch_connections(&mut self) {
         let Some(streams) = &mut self.streams else { return };
 

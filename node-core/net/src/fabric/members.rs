@@ -1,8 +1,8 @@
 //! Members with a connection, and the tasks of their lanes.
 //!
 //! The fabric's task passes its connection and stream events to this module. A member counts as
-//! connected once it accepts the stream of the failure detector. From then on it has send queues,
-//! and tasks that write and read each *lane* (a long-lived stream for one kind of traffic).
+//! connected once it accepts our stream for failure-detector messages. From then on it has send
+//! queues, and tasks that write and read each *lane* (a long-lived stream for one kind of traffic).
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
@@ -21,7 +21,7 @@ use crate::{
     },
 };
 
-/// Capacity of the queue of streams for a writer: one stream per connection.
+/// Maximum number of new streams that wait for a lane's writer: one for each possible connection.
 const STREAM_QUEUE_CAPACITY: usize = 8;
 /// Capacity of the queue of broken streams.
 const BROKEN_QUEUE_CAPACITY: usize = 64;
@@ -32,7 +32,9 @@ pub(super) struct ConnectedMembers {
     /// Member at the other end of each connection.
     owners: BTreeMap<ConnectionId, NodeId>,
     table: SendQueues,
+    /// Queue to the *driver*, the node's event loop.
     events: mpsc::Sender<NetEvent>,
+    /// Receives tunnels and *frames* (messages of agents and of Raft), which bypass the driver.
     sink: Arc<dyn FrameSink>,
     broken_streams: mpsc::Sender<BrokenStream>,
     /// Owner of the writers, and of the readers of members that have disconnected.
@@ -65,7 +67,7 @@ pub(super) enum MemberEnd {
     Remains,
     /// No connection remains; the member had been reported as connected.
     Disconnected,
-    /// No connection remains; the peer closed a requested connection at once.
+    /// No connection remains; we dialled, and the peer closed before it accepted a stream.
     Denied,
     /// No connection remains; the member was never reported as connected.
     Unnoticed,
@@ -133,8 +135,9 @@ impl ConnectedMembers {
         Some(ClosedConnection { node, peer, end, reopen })
     }
 
-    /// Adds an open outgoing stream. A stream of the failure detector's lane yields an input for
-    /// the node: `Connected` for the first one, `Renewed` for later ones.
+    /// Adds an open outgoing stream. If the stream is for the failure detector, returns what to
+    /// tell the driver: `Connected` for the member's first such stream, and `Renewed` for later
+    /// ones.
     pub(super) fn on_stream_opened(
         &mut self,
         id: ConnectionId,
@@ -230,8 +233,10 @@ impl ConnectedMembers {
 
     /// Passes a tunnel that a member opened to the sink.
     pub(super) fn accept_tunnel(&self, id: ConnectionId, stream: Stream) {
+        // Only the tunnels that this node opens count against its limit.
+        let permit = None;
         if let Some(node) = self.owners.get(&id)
-            && let Some(guard) = self.tunnel_guard(id, None)
+            && let Some(guard) = self.tunnel_guard(id, permit)
         {
             self.sink.accept(*node, Box::new(FabricTunnel::new(stream, guard)));
         }

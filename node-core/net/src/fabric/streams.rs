@@ -36,8 +36,9 @@ impl LaneReaders {
     /// messages when the peer moves to a newer connection.
     ///
     /// The wait ends after [`READER_HANDOVER_TIMEOUT`], because a stream on a dead connection never
-    /// ends. Readers of older connections are then aborted. Those of connections from about the
-    /// same time continue: after crossing dials, the peer may take any of them for the newest.
+    /// ends. Readers on clearly older connections are then aborted. Readers on connections of about
+    /// the same age keep running: if both sides dialled at once, the peer may regard any of these
+    /// connections as the newest, and write there.
     pub(super) fn start(
         &mut self,
         from: NodeId,
@@ -50,7 +51,8 @@ impl LaneReaders {
         let outdated: Vec<_> = self
             .readers
             .extract_if(.., |reader| {
-                reader.connection == connection || reader.connected_at + DIAL_TIMEOUT < connected_at
+                let is_clearly_older = reader.connected_at + DIAL_TIMEOUT < connected_at;
+                reader.connection == connection || is_clearly_older
             })
             .collect();
 
@@ -88,8 +90,9 @@ impl LaneReaders {
 
 /// Waits until all `ends` are closed, for at most [`READER_HANDOVER_TIMEOUT`].
 async fn await_handover(ends: Vec<watch::Receiver<()>>) {
-    /// Parts of the timeout. A stall of this process uses up only one of them, so that the earlier
-    /// readers still get to read what has arrived.
+    /// The timeout is split into this many short waits. If this process is frozen for a while, a
+    /// single timeout would expire before the earlier readers could run. This way only one step
+    /// does.
     const STEPS: u32 = 20;
 
     let mut all_ended = std::pin::pin!(async {

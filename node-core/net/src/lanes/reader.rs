@@ -29,6 +29,7 @@ const READ_BYTES: usize = 64 * 1024;
 pub(crate) struct LaneReader<S> {
     stream: S,
     lane: Lane,
+    /// Tells the fabric that the peer writes on this connection, so that older ones can be closed.
     is_active: Arc<AtomicBool>,
     /// Destination of a single read.
     scratch: Vec<u8>,
@@ -76,7 +77,7 @@ impl<S: AsyncRead + Unpin> LaneReader<S> {
             }
 
             self.buffer.extend_from_slice(self.scratch.get(..bytes_read).unwrap_or_default());
-            while let Some(message) = self.take_frame()? {
+            while let Some(message) = self.take_message()? {
                 messages.push(message);
             }
         }
@@ -85,7 +86,7 @@ impl<S: AsyncRead + Unpin> LaneReader<S> {
     }
 
     /// Takes the first message out of the buffer; `None` until it has arrived completely.
-    fn take_frame(&mut self) -> Result<Option<Bytes>, LaneReadError> {
+    fn take_message(&mut self) -> Result<Option<Bytes>, LaneReadError> {
         let Some(prefix) = self.buffer.first_chunk::<LENGTH_PREFIX_BYTES>() else {
             return Ok(None);
         };
@@ -109,14 +110,14 @@ pub(crate) async fn read_frames<S: AsyncRead + Unpin>(
     from: NodeId,
     sink: Arc<dyn FrameSink>,
 ) -> Result<(), LaneReadError> {
-    let flow = if reader.lane == Lane::Group { TrafficClass::Group } else { TrafficClass::Agents };
+    let class = if reader.lane == Lane::Group { TrafficClass::Group } else { TrafficClass::Agents };
     loop {
         let frames = reader.next().await?;
         if frames.is_empty() {
             return Ok(());
         }
 
-        sink.deliver(flow, from, frames);
+        sink.deliver(class, from, frames);
         // Reading a stream that is always ready would starve the other tasks of this thread.
         tokio::task::coop::consume_budget().await;
     }

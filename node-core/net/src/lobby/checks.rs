@@ -57,7 +57,7 @@ pub(crate) struct CheckQuestion {
     lobby: u16,
     /// Fabric port of the asking node, likewise.
     fabric: u16,
-    /// Process instance of the asking node.
+    /// Random number that identifies the asking process.
     instance: u64,
     /// Uptime of the asking process, in milliseconds.
     up_ms: u64,
@@ -66,7 +66,7 @@ pub(crate) struct CheckQuestion {
 /// Response to a [`CheckQuestion`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CheckReply {
-    /// Process instance of the answering node.
+    /// Random number that identifies the answering process.
     pub(crate) instance: u64,
     /// Uptime of the answering process, in milliseconds.
     pub(crate) up_ms: u64,
@@ -90,6 +90,7 @@ impl CheckQuestion {
 #[derive(Debug)]
 pub(super) struct ProbedQuestion {
     channel: ResponseChannel<Vec<u8>>,
+    /// Results for the asking node's lobby port and fabric port.
     reached: (ProbeResult, ProbeResult),
 }
 
@@ -174,9 +175,11 @@ impl PeerChecks {
         }
     }
 
-    /// Records the addresses of a failed dial, before the requests that waited for the dial fail.
+    /// Remembers which addresses a failed dial tried. libp2p next fails the requests that waited
+    /// for that dial, and `on_check_event` then reports these addresses for them.
     ///
-    /// A check may have joined an earlier dial, whose addresses differ from those of the check.
+    /// They may differ from the addresses planned for a question, because a question shares a dial
+    /// that is already in progress.
     pub(super) fn record_failed_dial(&mut self, connection: ConnectionId, error: &DialError) {
         if let DialError::Transport(errors) = error {
             let ips = errors.iter().filter_map(|(at, _)| address::ip_of(at)).collect();
@@ -248,8 +251,9 @@ impl Lobby {
         started_at: Instant,
         reply: oneshot::Sender<Vec<PeerCheck>>,
     ) {
+        // Ask every node known from multicast, from the other discovery sources, or as a member.
         let mut announced_ips = self.beacons.nodes_since(started_at);
-        let mut peers = self.beacons.present();
+        let mut peers = self.beacons.recently_heard();
         peers.extend(self.dials.targets.found_nodes());
         peers.extend(self.book.members());
         peers.remove(&self.node);
@@ -371,7 +375,9 @@ impl Lobby {
                 let _ = result_sender.send(ProbedQuestion { channel, reached }).await;
             });
         } else {
-            self.reply(channel, None);
+            // No probes were requested, or none can be made now.
+            let reached = None;
+            self.reply(channel, reached);
         }
     }
 
@@ -379,9 +385,11 @@ impl Lobby {
     /// link-local address with an unknown interface.
     fn probe_target(&self, node: NodeId, ip: IpAddr) -> Option<SocketAddr> {
         if !is_link_local(ip) {
+            // The port is a placeholder, which `probe_port` replaces.
             return Some(SocketAddr::new(ip, 0));
         }
 
+        // A link-local address is useless without its interface, which the address book may know.
         let lobby_addresses = self.book.lobby(node);
         lobby_addresses
             .iter()

@@ -1,8 +1,8 @@
-//! Dial attempts that determine the node at an address.
+//! Dials addresses to find out which node, if any, listens there.
 //!
-//! An attempt starts when a discovery *target* (a place where a node may be) is due, or when a
-//! person types an address. It dials all addresses in parallel, and the first handshake reveals the
-//! id of the node. The attempt fails once its last dial has failed.
+//! An *attempt* starts when a discovery *target* (an address or a node to look for) is due, or when
+//! a person types an address. It consists of one or more parallel dials, and the first handshake
+//! reveals the node's id. The attempt fails once its last dial has failed.
 
 use std::{collections::BTreeMap, net::SocketAddr, time::Instant};
 
@@ -52,14 +52,14 @@ pub(super) struct Resolved {
 #[derive(Debug)]
 pub(super) struct DialAttempts {
     pub(super) targets: Targets,
-    /// Description of this node, sent to addresses typed by a person.
+    /// Greeting with which this node introduces itself at an address that a person typed.
     pub(super) hello: Option<Hello>,
     attempts: BTreeMap<DialId, DialAttempt>,
     /// Attempt to which each dial in progress belongs.
     connections: BTreeMap<ConnectionId, DialId>,
     next_id: u64,
     resolved: mpsc::Sender<Resolved>,
-    /// Tasks that resolve addresses or remove the files of dead instances.
+    /// Tasks that resolve addresses, or remove address files left by crashed nodes on this machine.
     tasks: TaskSet,
 }
 
@@ -98,6 +98,7 @@ impl DialAttempts {
         (attempts, receiver)
     }
 
+    /// Registers a new attempt, which has no dials yet.
     fn begin(&mut self, purpose: DialPurpose) -> DialId {
         let id = DialId(self.next_id);
         self.next_id += 1;
@@ -122,8 +123,8 @@ impl Lobby {
     /// Dials every target that is due.
     pub(super) fn dial_due_targets(&mut self) {
         let now = Instant::now();
-        let table = &self.table;
-        let due_targets = self.dials.targets.take_due(now, |node| table.contains(node));
+        let connected_members = &self.table;
+        let due_targets = self.dials.targets.take_due(now, |node| connected_members.contains(node));
 
         for DueTarget { id: target, place, node } in due_targets {
             // An open connection already shows that the expected node is there.
@@ -181,11 +182,13 @@ impl Lobby {
                     .build();
                 self.dial_all(attempt, [dial]);
             }
+            // There is nothing to dial, so the attempt fails at once.
             _ => self.end_if_failed(attempt),
         }
     }
 
-    /// Dials addresses without an expected node.
+    /// Dials each address separately, and accepts any node there, unless the address names a peer
+    /// id.
     fn dial_unknown_peers(&mut self, attempt: DialId, addresses: &[Multiaddr]) {
         let mut dials = Vec::new();
         for address in addresses.iter().take(MAX_DIAL_ADDRESSES) {
@@ -220,7 +223,8 @@ impl Lobby {
         self.end_if_failed(id);
     }
 
-    /// Handles an established connection, which may complete a dial attempt.
+    /// Handles an established connection, which may complete a dial attempt. `node` is `None` if
+    /// the peer's key is not a Covey node id.
     pub(super) fn on_opened(
         &mut self,
         connection: ConnectionId,
@@ -318,7 +322,8 @@ impl Lobby {
         };
         tracing::debug!(?place, %failure, "dial attempt found no node");
 
-        // An instance that no longer listens has ended without removing its address file.
+        // A node on this machine that refuses connections has exited without removing its address
+        // file.
         if let SearchPlace::SameMachine { file, .. } = place
             && *failure == DialAddressError::Refused
         {
@@ -326,8 +331,8 @@ impl Lobby {
         }
     }
 
-    /// Reports a suspected duplicate identity if a peer with this node's key is at an address of
-    /// another machine.
+    /// Handles a peer at `address` that has this node's own key. Either we dialled ourselves, or
+    /// another machine runs a copy of this node. The latter is passed on to `duplicate_identity`.
     pub(super) fn report_duplicate_identity(&self, address: &Multiaddr) {
         let Some(ip) = address::ip_of(address) else { return };
         let Some(port) = address::tcp_port(address) else { return };

@@ -1,8 +1,8 @@
-//! Configured places to search for nodes, and the rate of discovery reports to the driver.
+//! Discovery settings, and the schedule on which discovered nodes are reported.
 //!
 //! Apart from listening to multicast, a node looks for others at configured addresses and DNS
 //! names, in its address book, and on its own machine. Every node that it finds is reported
-//! periodically to the *driver*, the node's event loop, for as long as it is present.
+//! periodically to the *driver*, the node's event loop, for as long as it can still be found.
 
 use std::{
     collections::BTreeMap,
@@ -35,8 +35,8 @@ use crate::{
 const UNSUPPORTED_PEER_TTL: Duration = Duration::from_secs(600);
 /// Maximum number of remembered nodes with an unsupported version.
 const MAX_UNSUPPORTED_PEERS: usize = 256;
-/// Time after which a node is reported again if it announces itself but a request to it failed.
-/// Together with the request timeout, a second attempt then ends within ten seconds.
+/// If a request to a node fails although the node announces itself, we report the node again this
+/// soon, so that the driver retries. With the request timeout, the retry ends within ten seconds.
 const UNREACHED_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Schedule of discovery reports to the driver, and nodes with an unsupported version.
@@ -48,16 +48,17 @@ pub(super) struct Discovery {
     unsupported_peers: BTreeMap<NodeId, Instant>,
 }
 
-/// Configured places to search for nodes, in addition to multicast.
+/// Parsed discovery settings: where to look for other nodes.
 #[derive(Debug, Default)]
 pub(crate) struct Search {
+    /// Configured addresses, and members from the address book. Emptied by `take_targets`.
     places: Vec<SearchPlace>,
     /// DNS names to look up.
     pub(crate) names: Vec<DnsName>,
     pub(super) invalid_settings: Vec<InvalidSetting>,
     /// Set if multicast discovery is on.
     pub(super) mdns: bool,
-    /// Folder of this machine's instances, if enabled.
+    /// Folder through which the nodes on this machine find each other, if enabled.
     pub(super) same_machine: Option<String>,
     /// Error of the latest attempt to read that folder.
     pub(super) same_machine_error: Option<String>,
@@ -105,9 +106,10 @@ impl Search {
         self.invalid_settings.push(InvalidSetting { kind, text: text.to_owned(), error });
     }
 
-    /// Moves the configured places into a new set of targets, all of which are due at once.
-    pub(super) fn targets(&mut self, now: Instant) -> Targets {
+    /// Moves `places` into a new dial schedule, in which all of them are due at once.
+    pub(super) fn take_targets(&mut self, now: Instant) -> Targets {
         let mut targets = Targets::default();
+        // No name has been looked up yet. Its addresses become targets after the first lookup.
         targets.names = self.names.iter().map(|name| (Arc::clone(&name.text), None)).collect();
         for place in std::mem::take(&mut self.places) {
             targets.add(place, now);
@@ -142,6 +144,7 @@ impl Discovery {
 
     /// Returns `true` if a node seen by multicast is due to be reported, and records the report.
     fn try_record_report(&mut self, node: NodeId, now: Instant) -> bool {
+        // A node without an entry is due, so entries whose time has come are simply dropped.
         self.next_reports.retain(|_, at| now < *at);
         if self.next_reports.contains_key(&node) || self.next_reports.len() >= MAX_KNOWN_NODES {
             return false;
@@ -164,7 +167,7 @@ impl Lobby {
     /// Reports the nodes seen by multicast, at most once per [`FOUND_INTERVAL`].
     pub(super) fn report_nearby(&mut self) {
         let now = Instant::now();
-        for node in self.beacons.present() {
+        for node in self.beacons.recently_heard() {
             if self.discovery.try_record_report(node, now) {
                 self.report_found(node, DiscoveryMethod::Mdns);
             }

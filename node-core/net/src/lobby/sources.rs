@@ -16,8 +16,12 @@ use crate::{
     error::DialAddressError,
 };
 
+/// Value of `SourceReport::target` for a source that has no address, name or folder to show.
+const NO_TARGET: &str = "";
+
 impl Lobby {
-    /// Returns a report per discovery source and per configured place.
+    /// Returns a report for each discovery source. Every configured address and DNS name gets its
+    /// own.
     pub(super) fn source_reports(&self) -> Vec<SourceReport> {
         let mut reports =
             vec![self.mdns_report(), self.same_machine_report(), self.address_book_report()];
@@ -40,21 +44,21 @@ impl Lobby {
     fn mdns_report(&self) -> SourceReport {
         let kind = SourceKind::Mdns;
         if !self.search.mdns {
-            return source_report(kind, "", SourceState::Off);
+            return source_report(kind, NO_TARGET, SourceState::Off);
         }
         if let Some(error) = self.beacons.fault() {
-            return failure_report(kind, "", error);
+            return failure_report(kind, NO_TARGET, error);
         }
 
-        let found = count(self.beacons.present().len());
+        let found = count(self.beacons.recently_heard().len());
         let state = if found > 0 { SourceState::Found } else { SourceState::NoneFound };
         let tried_ms_ago = ms_ago(self.beacons.last_sent());
-        SourceReport { found, tried_ms_ago, ..source_report(kind, "", state) }
+        SourceReport { found, tried_ms_ago, ..source_report(kind, NO_TARGET, state) }
     }
 
     fn same_machine_report(&self) -> SourceReport {
         let Some(folder) = &self.search.same_machine else {
-            return source_report(SourceKind::SameMachine, "", SourceState::Off);
+            return source_report(SourceKind::SameMachine, NO_TARGET, SourceState::Off);
         };
         if let Some(error) = self.search.same_machine_error.clone() {
             return failure_report(SourceKind::SameMachine, folder, error);
@@ -72,14 +76,15 @@ impl Lobby {
     fn address_book_report(&self) -> SourceReport {
         let targets = self.targets_at(|place| matches!(place, SearchPlace::Book(_)));
         if targets.is_empty() {
-            return source_report(SourceKind::AddressBook, "", SourceState::NoneFound);
+            return source_report(SourceKind::AddressBook, NO_TARGET, SourceState::NoneFound);
         }
 
-        summarise(SourceKind::AddressBook, "", &targets)
+        summarise(SourceKind::AddressBook, NO_TARGET, &targets)
     }
 
     fn dns_report(&self, name: &Arc<str>) -> SourceReport {
         let Some(Some(lookup)) = self.dials.targets.names.get(name) else {
+            // The first lookup of this name has not finished yet.
             return source_report(SourceKind::Dns, name, SourceState::Searching);
         };
 
@@ -89,7 +94,8 @@ impl Lobby {
         });
         let mut report = summarise(SourceKind::Dns, name, &targets);
 
-        // The lookup takes precedence over the dials, whose addresses may be from an older lookup.
+        // Report the lookup's time and error rather than those of the dials. After a failed lookup
+        // the old addresses are still dialled, and their success would hide that DNS is broken.
         report.tried_ms_ago = ms_ago(Some(lookup.at));
         if let Some(error) = &lookup.error {
             report.state = SourceState::Failing;
@@ -99,7 +105,7 @@ impl Lobby {
         report
     }
 
-    /// Returns the targets whose place satisfies `predicate`.
+    /// Returns the targets whose `SearchPlace` satisfies `predicate`.
     fn targets_at(&self, predicate: impl Fn(&SearchPlace) -> bool) -> Vec<&Target> {
         self.dials.targets.targets.values().filter(|target| predicate(&target.place)).collect()
     }

@@ -5,8 +5,6 @@
 
 use covey_types::NodeId;
 
-/// Maximum length of a beacon datagram, in bytes.
-pub(super) const MAX_LEN: usize = 512;
 /// Labels at the end of the name.
 const SUFFIX: [&str; 3] = ["_covey-beacon", "_udp", "local"];
 /// Header of a query with a single question and no recursion.
@@ -25,7 +23,7 @@ const FIELDS_LABEL_LEN: usize = 29;
 pub(super) struct Beacon {
     /// Node id, unproven until a handshake.
     pub(super) node: NodeId,
-    /// Number of the process instance.
+    /// Random number of the sending process, which tells apart two processes with the same node id.
     pub(super) instance: u64,
     /// TCP port of the lobby; 0 if the lobby does not listen on this link.
     pub(super) port: u16,
@@ -68,10 +66,12 @@ impl Beacon {
             }
             rest = after;
         }
+        // Only the empty label that ends the name may be left.
         if rest != [0] || fields.len() != FIELDS_LABEL_LEN {
             return None;
         }
 
+        // See `FIELDS_LABEL_LEN` for the layout of `fields`.
         Some(Self {
             node: format!("{first}{second}").parse().ok()?,
             instance: u64::from_str_radix(fields.get(1..17)?, 16).ok()?,

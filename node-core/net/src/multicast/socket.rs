@@ -17,8 +17,8 @@ use crate::interfaces::MulticastLink;
 const GROUP_V4: Ipv4Addr = Ipv4Addr::new(224, 0, 0, 251);
 const GROUP_V6: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 0xfb);
 const PORT: u16 = 5353;
-/// Hop limit required by multicast DNS (RFC 6762, section 11); the groups are link-local, so that
-/// no router forwards a beacon.
+/// Hop limit required by multicast DNS (RFC 6762, section 11). Despite the high value, no router
+/// forwards a beacon, because the groups are link-local.
 const TTL: u32 = 255;
 
 /// Opens a socket that receives multicast DNS on a single link and shares the port.
@@ -37,7 +37,8 @@ pub(super) fn open(link: &MulticastLink) -> io::Result<UdpSocket> {
     };
     socket.bind(&socket_addr(bind_ip, PORT, link.index).into())?;
 
-    // By default, Linux also delivers the datagrams of groups that other sockets have joined.
+    // By default, Linux also delivers datagrams for groups that other sockets have joined. We turn
+    // that off, so that this socket receives only from its own link.
     match link.ip {
         IpAddr::V4(ip) => {
             #[cfg(target_os = "linux")]
@@ -94,8 +95,9 @@ fn new_socket(link: &MulticastLink) -> io::Result<Socket> {
 }
 
 fn socket_addr(ip: IpAddr, port: u16, index: u32) -> SocketAddr {
+    let flow_info = 0;
     match ip {
         IpAddr::V4(ip) => (ip, port).into(),
-        IpAddr::V6(ip) => SocketAddrV6::new(ip, port, 0, index).into(),
+        IpAddr::V6(ip) => SocketAddrV6::new(ip, port, flow_info, index).into(),
     }
 }

@@ -1,4 +1,5 @@
-//! Schedule of beacons on each link, and results of received beacons.
+//! Tracks when to send beacons on each *link* (an interface and an address family), and which nodes
+//! have been heard.
 //!
 //! A *beacon* is the multicast packet with which a node announces the port of its lobby, the
 //! network that is open to every peer. A *query* is a beacon that asks the other nodes to send
@@ -49,7 +50,7 @@ struct LinkState {
     last_sent_at: Option<Instant>,
     /// Makes the next beacon ask for responses, even if other nodes are known.
     is_query: bool,
-    /// Time at which the last own beacon came back.
+    /// When one of this node's own beacons last looped back, which shows that the link works.
     last_own_beacon: Option<Instant>,
     /// Time of the last beacon of another node.
     last_other_beacon: Option<Instant>,
@@ -192,8 +193,9 @@ impl BeaconState {
             let port = lobby_port(&self.listening, link);
             let is_alone =
                 state.last_other_beacon.is_none_or(|at| now.duration_since(at) >= BEACON_TTL);
-            // Without a lobby on this link the node sends no queries. Such nodes do not count as
-            // found, so two of them would query each other forever.
+            // Port 0 means that the lobby does not listen on this link, and then we never query.
+            // Receivers ignore such a beacon, so two such nodes would both stay "alone", and would
+            // query each other forever.
             let is_query = port != 0 && (state.is_query || is_alone);
             beacons.push((link.clone(), port, is_query));
 
@@ -268,7 +270,7 @@ impl BeaconState {
     }
 
     /// Returns the nodes heard within [`BEACON_TTL`].
-    pub(super) fn present(&self, now: Instant) -> BTreeSet<NodeId> {
+    pub(super) fn recently_heard(&self, now: Instant) -> BTreeSet<NodeId> {
         self.peers
             .iter()
             .filter(|(_, sources)| sources.is_recent(now))
@@ -303,14 +305,14 @@ impl BeaconState {
         !self.peers.is_empty() && self.is_complete_since(since)
     }
 
-    /// Returns `true` if every usable link, and every known node at each of its addresses, was
-    /// heard since `since`.
+    /// Returns `true` if all expected beacons have arrived since `since`: our own on every working
+    /// link, and one from each address of every known node.
     pub(super) fn is_complete_since(&self, since: Instant) -> bool {
         self.links.values().all(|state| state.has_echo_since(since) || state.is_broken())
             && self.peers.values().all(|sources| sources.all_heard_since(since))
     }
 
-    /// Returns the state of each link since `since`.
+    /// Returns a diagnostic report for each link, for a check that started at `since`.
     pub(super) fn checks(&self, since: Instant) -> Vec<MulticastCheck> {
         self.links
             .iter()
