@@ -19,7 +19,7 @@ AllowSkipFiles off
 !define UNINSTALL_KEY "Software\Microsoft\Windows\CurrentVersion\Uninstall\Covey"
 !define LINK_KEY "Software\Classes\covey"
 !define RUN_KEY "Software\Microsoft\Windows\CurrentVersion\Run"
-; Values under RUN_KEY: that of "Start at login" in the app, and that of `covey service install`.
+; Values under RUN_KEY: that of "Start at login" in the app, and that of `covey autostart install`.
 !define APP_VALUE org.covey.desktop
 !define SERVICE_VALUE covey
 ; Windows shows notifications only for an app id that it knows.
@@ -198,7 +198,7 @@ Section -Restart
 SectionEnd
 
 Function InstallService
-  !insertmacro Run `${COVEY} service install`
+  !insertmacro Run `${COVEY} autostart install`
   ${If} $0 != 0
     MessageBox MB_ICONSTOP "Covey is installed, but did not start:$\n$\n$1" /SD IDOK
     SetErrorLevel 2

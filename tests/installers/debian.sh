@@ -1,5 +1,5 @@
 #!/bin/bash
-# The headless package and `covey service`, in a fresh Debian with systemd.
+# The headless package and `covey autostart`, in a fresh Debian with systemd.
 source "$(dirname "$0")/assertions.sh"
 
 as_ann() { runuser --login ann --command "$*"; }
@@ -15,7 +15,7 @@ get_panel() {
 first_boot() {
   step "the package starts a node, which runs programs without root"
   dpkg --install /packages/covey-headless_1_amd64.deb
-  eventually covey service status
+  eventually covey autostart status
   node_id covey >~/id
   [ "$(stat -c %U "/proc/$(node_process)")" = covey ]
   prints "(covey)" covey run -- id
@@ -23,7 +23,7 @@ first_boot() {
   covey exec notes -- sh -c "echo milk >\$COVEY_DATA/list"
   prints "200 OK" get_panel
   grep -q "^crate tokio " /usr/share/doc/covey-headless/THIRD-PARTY-NOTICES.txt
-  test -s /usr/share/man/man1/covey-service-install.1
+  test -s /usr/share/man/man1/covey-autostart-install.1
   bash -c "source /usr/share/bash-completion/completions/covey; complete -p covey"
 
   step "the node loads no name service of the system"
@@ -35,7 +35,7 @@ first_boot() {
   useradd --create-home ann
   prints "with sudo" as_ann covey status
   prints "systemctl start covey" covey node
-  prints "ordinary user" covey --profile other service install
+  prints "ordinary user" covey --profile other autostart install
 
   step "an upgrade restarts the node, and so does a crash"
   local process
@@ -48,8 +48,8 @@ first_boot() {
 
   step "a user installs a service from the archive"
   as_ann "mkdir '100% mine' && tar -xf /packages/covey-1-linux-x86_64.tar.gz -C '100% mine'"
-  exits 5 as_ann covey --profile own service status
-  prints "sudo loginctl enable-linger ann" as_ann "'100% mine/bin/covey' --profile own service install"
+  exits 5 as_ann covey --profile own autostart status
+  prints "sudo loginctl enable-linger ann" as_ann "'100% mine/bin/covey' --profile own autostart install"
   loginctl enable-linger ann
 }
 
@@ -58,13 +58,13 @@ second_boot() {
   local folder=/home/ann/.local/share/covey/own
   eventually has_kept_everything
   eventually covey --data $folder node show
-  prints "starts with the computer" as_ann covey --profile own service status
+  prints "starts with the computer" as_ann covey --profile own autostart status
 
   step "the user stops, starts and removes the service, and keeps the data"
   as_ann covey --profile own node stop
-  exits 5 as_ann covey --profile own service status
-  as_ann covey --profile own service start
-  as_ann covey --profile own service uninstall
+  exits 5 as_ann covey --profile own autostart status
+  as_ann covey --profile own autostart start
+  as_ann covey --profile own autostart uninstall
   exits 3 covey --data $folder status
   test ! -e /home/ann/.config/systemd/user/covey-own.service
   test -s $folder/covey.db

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The installer for Windows and `covey service`, under Wine.
+# The installer for Windows and `covey autostart`, under Wine.
 source "$(dirname "$0")/assertions.sh"
 ip link set lo up
 
@@ -36,7 +36,7 @@ step "the installer adds the command line, the rule and the start at login"
 setup 1 /HEADLESS '/D=C:\My' 'Programs\Covey'
 has_path "$path;C:\\My Programs\\Covey"
 was_called 'add rule name=Covey dir=in action=allow profile=private program="C:\My Programs\Covey\covey.exe"'
-covey service status
+covey autostart status
 for title in "crate windows-sys " WebView2Loader.dll "runtime of MinGW-w64"; do
   grep -q "^$title" "$programs/THIRD-PARTY-NOTICES.txt"
 done
@@ -51,7 +51,7 @@ test ! -e "$programs/covey-staged/covey.exe"
 umount --lazy "$programs/covey-staged"
 [ "$(value "$uninstall_key" DisplayVersion)" = 1 ]
 [ "$(cat "$local_data/Covey/default/control.json")" = "$endpoint" ]
-covey service status
+covey autostart status
 
 step "an upgrade restarts the same node, and keeps the choices"
 setup 2
@@ -64,25 +64,25 @@ test ! -e "$programs/covey-staged"
 
 step "the node starts at login"
 covey node stop
-exits 5 covey service status
+exits 5 covey autostart status
 wine wineboot
-eventually covey service status
+eventually covey autostart status
 
 step "without the start at login, an upgrade starts only a node that ran"
 wine reg delete "$run_key" /f /v covey >/dev/null
 setup 2
 [ "$(node_id covey)" = "$id" ]
-prints "not installed" covey service status
+prints "not installed" covey autostart status
 covey node stop
 setup 2
 exits 3 covey status
-covey service install
+covey autostart install
 
 step "the service is removed and installed again"
-covey service uninstall
+covey autostart uninstall
 exits 3 covey status
-prints "not installed" covey service status
-covey service install
+prints "not installed" covey autostart status
+covey autostart install
 
 step "the uninstaller stops the node, and leaves only the data"
 set_path "$path;C:\\My Programs\\Covey;C:\\later"
@@ -98,8 +98,8 @@ setup 2
 has_path "$(value "$uninstall_key" InstallLocation)"
 prints 'covey-desktop.exe" --hidden' value "$run_key" org.covey.desktop
 eventually grep '^"[^"]*covey-desktop.exe"' "$drive/calls.txt"
-prints "not installed" covey service status
-covey service install
+prints "not installed" covey autostart status
+covey autostart install
 [ "$(node_id covey)" = "$id" ]
 uninstall
 exits 1 wine reg query 'HKCU\Environment' /v Path

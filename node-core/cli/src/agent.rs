@@ -2,8 +2,10 @@
 //! `covey ls`, …).
 //!
 //! A command only changes the desired state, which the nodes then reconcile. Most commands
-//! therefore send their request, and then watch the list of agents until the outcome shows. A name
-//! stands for a single agent, or for a service with several replicas.
+//! therefore send their request, and then watch the list of agents until the outcome shows.
+//!
+//! An agent with replicas is listed once per replica (`web.1`, `web.2`), and its name (`web`)
+//! stands for all of them. A *service* is one container of a compose stack.
 
 mod fields;
 mod images;
@@ -12,6 +14,7 @@ mod log;
 pub(super) mod message;
 mod networks;
 mod open;
+mod rollback;
 mod services;
 mod show;
 mod traffic;
@@ -19,7 +22,9 @@ mod update;
 mod uptime;
 
 use std::{
+    collections::BTreeSet,
     ops::ControlFlow,
+    slice,
     time::{Duration, Instant},
 };
 
@@ -51,20 +56,22 @@ use super::{
     unprotected, wait,
 };
 
-/// Margin beyond the start timeout of the agent, for placement and replication of the command.
+/// Time that we wait on top of the agent's start timeout, because the command must first reach the
+/// other nodes, and a node must be chosen.
 const START_MARGIN: Duration = Duration::from_secs(20);
 /// Margin per further replica, because replicas that start together share the CPUs.
 const REPLICA_MARGIN: Duration = Duration::from_secs(1);
 
 /// Time for which a program without a readiness check must run before its start counts as a
 /// success. supervisord calls this `startsecs`.
-const TRIAL_TIME: Duration = Duration::from_secs(1);
+const MIN_UPTIME: Duration = Duration::from_secs(1);
 
 /// Executes a subcommand of `covey agent`.
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
     match verb {
         AgentVerb::Everyday(verb) => everyday(client, out, verb).await,
-        AgentVerb::Update(verb) => update::run(client, out, verb).await,
+        AgentVerb::Set(args) => update::set(client, out, &args).await,
+        AgentVerb::Images(args) => images::run(client, out, args).await,
         AgentVerb::Call(args) => message::call(client, out, args).await,
         AgentVerb::Broadcast(args) => message::broadcast(client, out, args).await,
         AgentVerb::Result { handle, wait } => message::result(client, out, handle, wait).await,
@@ -75,17 +82,19 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
 
 /// Executes a command that also works without the noun `agent`.
 pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> CliResult<()> {
+    // A laptop that is away from home delivers its changes only when it returns, perhaps hours
+    // later. In that case, ask the user first.
     for name in away::changed_agents(&verb) {
         away::confirm(client, out, name).await?;
     }
 
     match verb {
         EverydayVerb::Start(args) => match (args.existing_agent(), &args.service) {
-            (Some(_), Some(service)) => {
-                services::act(client, out, args.name.as_slice(), service, ServiceAction::Start)
+            (Some(name), Some(service)) => {
+                services::act(client, out, slice::from_ref(name), service, ServiceAction::Start)
                     .await
             }
-            (Some(name), None) => resume(client, out, name, args.wait).await,
+            (Some(name), None) => resume(client, out, name, args.wait()).await,
             (None, _) => start(client, out, &args).await,
         },
         EverydayVerb::Stop { names, service: Some(service), .. } => {
@@ -101,7 +110,11 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
             lifecycle::change(client, out, &names, Change::Restart, wait).await
         }
         EverydayVerb::Rm { names, force } => remove(client, out, names, force).await,
-        EverydayVerb::Ls => list(client, out).await,
+        EverydayVerb::Ls { quiet } | EverydayVerb::Ps { all: true, quiet } => {
+            list(client, out, ListScope::All, quiet).await
+        }
+        EverydayVerb::Ps { all: false, quiet } => list(client, out, ListScope::Active, quiet).await,
+        EverydayVerb::Update(verb) => update::run(client, out, verb).await,
         EverydayVerb::Show { name } => show::run(client, out, &name).await.map(drop),
         EverydayVerb::Logs(args) => log::run(client, out, args).await,
         EverydayVerb::Move(args) => moves::relocate(client, out, args).await,
@@ -128,7 +141,7 @@ async fn remove(client: &Client, out: &Out, names: Vec<Name>, force: bool) -> Cl
     Ok(())
 }
 
-/// Refuses a list of agents with an unknown name, before the first one is changed.
+/// Fails if one of the names is unknown, so that a typo does not leave a command half done.
 async fn check_names(client: &Client, names: &[Name]) -> CliResult<()> {
     // The first name needs no check: if it is unknown, its request fails before any change.
     let [first, further @ ..] = names else { return Ok(()) };
@@ -156,14 +169,15 @@ async fn check_names(client: &Client, names: &[Name]) -> CliResult<()> {
     Ok(())
 }
 
-/// Returns the agent of this name, or the replicas of the service of this name.
+/// Returns the agent with this name, or all its replicas. The list is empty for an unknown name.
 async fn instances(client: &Client, name: &Name) -> CliResult<Vec<AgentView>> {
     let mut agents = client.request(&ListAgents {}).await?;
     agents.retain(|agent| agent.id == *name || agent.replica_of.as_ref() == Some(name));
     Ok(agents)
 }
 
-/// Returns the names of the replicas of a service. Any other name is left to the node to resolve.
+/// Returns the names of an agent's replicas, or just `name` if it has none. An unknown name is
+/// returned too, and left to the node to resolve or reject.
 async fn instance_names(client: &Client, name: &Name) -> CliResult<Vec<Name>> {
     let agents = instances(client, name).await?;
     if agents.is_empty() {
@@ -172,17 +186,21 @@ async fn instance_names(client: &Client, name: &Name) -> CliResult<Vec<Name>> {
     Ok(agents.into_iter().map(|agent| agent.id).collect())
 }
 
-/// Starts a stopped agent or service again, and waits until it runs.
+/// Starts a stopped agent again, and waits until all its replicas run.
 async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>) -> CliResult<()> {
     let agents = instances(client, name).await?;
     if agents.is_empty() {
-        let remedy = format!("a new one needs a program: `covey start {name} -- PROGRAM`");
+        let remedy = format!(
+            "to create it, use `covey start {name} --image IMAGE` or `covey start {name} -- \
+             PROGRAM`"
+        );
         return Err(CliError::Failed(format!("there is no agent {name}; {remedy}")));
     }
 
     let spec = client.request(&GetAgentSpec { name: name.clone() }).await?;
     client.request(&ResumeAgent { name: name.clone() }).await?;
 
+    // The agent may still be stopping, so the default wait includes its stop timeout.
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     let wait = wait.unwrap_or(START_MARGIN + Duration::from_millis(spec.limits.start_ms + stop_ms));
     if wait.is_zero() {
@@ -192,8 +210,9 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
 
     let deadline = Instant::now() + wait;
     for agent in &agents {
-        // A running instance satisfies the wait. The wait ignores any other instance from before
-        // this start, because its exit is not the result of this start.
+        // An agent that is already running needs nothing more. Otherwise the list may still show
+        // its previous run as failed or finished, which we must not mistake for the result of this
+        // start.
         let is_already_running = agent.phase == Some(AgentPhase::Running);
         let instance_to_ignore = if is_already_running { None } else { Some(agent) };
 
@@ -202,7 +221,7 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
             wait_for(client, out, &agent.id, instance_to_ignore, remaining, is_running).await?;
 
         if !is_already_running && lacks_readiness_check(&spec) {
-            check_trial(client, &started).await?;
+            check_stays_up(client, &started).await?;
         }
     }
 
@@ -214,18 +233,68 @@ fn is_running(agent: &AgentView) -> bool {
     agent.should_run && agent.phase == Some(AgentPhase::Running)
 }
 
-async fn list(client: &Client, out: &Out) -> CliResult<()> {
-    let agents = client.request(&ListAgents {}).await?;
-    let names = node::names_for(client, out).await?;
+/// Agents that a list includes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ListScope {
+    All,
+    /// Leaves out stopped and finished agents, unless they need attention.
+    Active,
+}
+
+/// Prints the table of the agents; with `quiet`, only their names.
+async fn list(client: &Client, out: &Out, scope: ListScope, quiet: bool) -> CliResult<()> {
+    let mut agents = client.request(&ListAgents {}).await?;
     let problems = client.request(&GetStatus {}).await?.problems;
 
+    let total = agents.len();
+    if scope == ListScope::Active {
+        agents.retain(|agent| !is_at_rest(agent) || needs_attention(agent, &problems));
+    }
+    if quiet {
+        print_names(out, &agents);
+        return Ok(());
+    }
+
+    let hidden_count = total - agents.len();
+    let names = node::names_for(client, out).await?;
     out.result(&agents, || {
+        if agents.is_empty() && hidden_count > 0 {
+            return "No agent is running.".to_owned();
+        }
+
         // Agents that need attention come first.
         let mut rows = agents.clone();
         rows.sort_by_key(|agent| !needs_attention(agent, &problems));
         agent_table(&rows, &names, clock::wall())
     });
+
+    if hidden_count > 0 {
+        out.note(&format!("{hidden_count} stopped; `covey ps -a` lists all"));
+    }
     Ok(())
+}
+
+/// Prints the names that commands such as `covey stop` take: replicas share one name.
+fn print_names(out: &Out, agents: &[AgentView]) {
+    let names: BTreeSet<&Name> =
+        agents.iter().map(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id)).collect();
+
+    if out.json {
+        out.result(&names, String::new);
+    } else {
+        names.iter().for_each(|name| out.line(name.as_str()));
+    }
+}
+
+/// Returns `true` for an agent that its user has stopped, or that has finished without an error.
+fn is_at_rest(agent: &AgentView) -> bool {
+    match agent.phase {
+        None => !agent.should_run,
+        Some(AgentPhase::Finished) => {
+            agent.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean())
+        }
+        Some(_) => false,
+    }
 }
 
 /// Returns `true` for an agent that fails, cannot start, or has a problem other than a notice.
@@ -241,7 +310,7 @@ fn needs_attention(agent: &AgentView, problems: &[ProblemView]) -> bool {
     })
 }
 
-/// Shows an agent or a service. The exit code reports whether the agent, or every replica, runs.
+/// Shows an agent. The exit code reports whether the agent, or every replica, runs.
 pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = show::run(client, out, name).await?;
     if agents.iter().all(is_running) { Ok(()) } else { Err(CliError::UNHEALTHY) }
@@ -290,7 +359,9 @@ fn no_address_reason(name: &Name, agent: &AgentView) -> String {
             "{name} has no address of its own; programs use its models at \
              http://localhost:4702/v1"
         ),
-        Runtime::Project(_) if !agent.remote_ports.is_empty() => {
+        Runtime::Project(_)
+            if !agent.remote_ports.is_empty() || agent.runtime.has_standalone_bindings() =>
+        {
             format!("the ports of {name} are open only on the computer that runs it")
         }
         Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Project(_) => {
@@ -319,8 +390,8 @@ fn addresses_at(client: &Client, name: &Name, agent: &AgentView) -> CliResult<Ve
 /// Formats the table of `covey ls`.
 pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall) -> String {
     if agents.is_empty() {
-        return "No agents yet. Start one: covey start adder --builtin counter\n\
-                To take over your stacks from Docker Compose: covey adopt"
+        return "No agents yet. Start one: covey start web --image nginx -p 8081:80\nTo take over \
+             your stacks from Docker Compose: covey adopt"
             .to_owned();
     }
 
@@ -339,25 +410,40 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
         ]);
     }
 
-    let header =
-        ["NAME", "STATE", "NODE", "PINNED", ">RESTARTS", ">SINCE", "KIND", "TRAFFIC", "LAST EXIT"];
+    let header = [
+        "NAME",
+        "STATE",
+        "COMPUTER",
+        "PINNED",
+        ">RESTARTS",
+        ">SINCE",
+        "KIND",
+        "TRAFFIC",
+        "LAST EXIT",
+    ];
     table(&header, &rows)
 }
 
 /// Starts an agent and waits until it runs.
 async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let spec = prepare_spec(client, out, args).await?;
-    let needs_trial = lacks_readiness_check(&spec);
+    let needs_crash_check = lacks_readiness_check(&spec);
     let agent_name = spec.name.clone();
     let is_on_lan = Port::is_any_on_lan(&spec.ports);
     let start_time =
         Duration::from_millis(spec.limits.start_ms) + REPLICA_MARGIN * (spec.replica_count() - 1);
 
+    // The node on which the agent should run; `None` lets the cluster choose.
     let pin = match &args.on {
         Some(text) => Some(find_node::member(client, text).await?),
+        // Ports that the container engine publishes are open only on the computer that runs the
+        // container. Users expect them on the computer where they typed the command.
+        None if !args.replace && spec.runtime.has_standalone_bindings() => {
+            Some(client.request(&GetStatus {}).await?.node)
+        }
         None => None,
     };
-    if args.place.plan {
+    if args.place.dry_run {
         print_placement(out, &client.request(&PreviewAgent { spec, pin }).await?);
         return Ok(());
     }
@@ -368,9 +454,10 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let previous = |name: &Name| agents.iter().find(|agent| agent.id == *name);
     let old_version = update::version_to_replace(client, args, &agent_name).await;
 
+    // An instance that is being replaced has to stop first, so the default wait allows for that.
     let stop_ms = names.iter().filter_map(previous).map(|agent| agent.stop_ms).max();
     let stop_time = Duration::from_millis(stop_ms.unwrap_or(0));
-    let wait = args.wait.unwrap_or(START_MARGIN + start_time + stop_time);
+    let wait = args.wait().unwrap_or(START_MARGIN + start_time + stop_time);
 
     if let Some(folder) = &args.data.data_from {
         data::start(client, spec, pin, folder).await?;
@@ -385,12 +472,19 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         client.request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum).await?;
     }
 
+    let warn_of_lan = || {
+        if is_on_lan {
+            out.note(&format!("everybody on your network can open {agent_name}"));
+        }
+    };
     if wait.is_zero() {
         out.done(&format!("starting {agent_name}"));
+        warn_of_lan();
         return Ok(());
     }
 
-    update::follow(client, out, &agent_name, old_version, args.wait).await?;
+    // With `--replace`, first wait until the update has succeeded or been rolled back.
+    update::follow(client, out, &agent_name, old_version, args.wait()).await?;
 
     let deadline = Instant::now() + wait;
     for name in &names {
@@ -398,16 +492,14 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         let outdated = previous(name).filter(|agent| update::needs_new_instance(agent, pin));
         let agent = wait_for(client, out, name, outdated, remaining, is_running).await?;
 
-        // Only the first replica gets a trial, since all replicas run the same program.
-        if needs_trial && names.first() == Some(name) {
-            check_trial(client, &agent).await?;
+        // Only the first replica is watched for a crash, since all replicas run the same program.
+        if needs_crash_check && names.first() == Some(name) {
+            check_stays_up(client, &agent).await?;
         }
         print_started(client, out, &agent, names.len()).await?;
     }
 
-    if is_on_lan {
-        out.note(&format!("everybody on your network can open {agent_name}"));
-    }
+    warn_of_lan();
     Ok(())
 }
 
@@ -420,6 +512,7 @@ async fn prepare_spec(client: &Client, out: &Out, args: &StartArgs) -> CliResult
 
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
     spec::container::describe_volumes(&spec).iter().for_each(|line| out.note(line));
+    spec::ports::describe_bindings(&spec).iter().for_each(|line| out.note(line));
 
     spec::folders::send(client, out, &mut spec, &args.file).await?;
     spec::store_large_files(client, &mut spec).await?;
@@ -460,9 +553,9 @@ fn lacks_readiness_check(spec: &AgentSpec) -> bool {
     (is_program || is_single_container) && !can_signal_readiness
 }
 
-/// Fails if an agent that has begun to run crashes within [`TRIAL_TIME`].
-async fn check_trial(client: &Client, initial_view: &AgentView) -> CliResult<()> {
-    tokio::time::sleep(TRIAL_TIME).await;
+/// Fails if an agent that has begun to run crashes within [`MIN_UPTIME`].
+async fn check_stays_up(client: &Client, initial_view: &AgentView) -> CliResult<()> {
+    tokio::time::sleep(MIN_UPTIME).await;
 
     let agents = client.request(&ListAgents {}).await?;
     if let Some(agent) = agents.iter().find(|agent| agent.id == initial_view.id)
@@ -482,7 +575,10 @@ fn has_crashed(before: &AgentView, after: &AgentView) -> bool {
     after.restarts > before.restarts || (has_ended && !is_clean)
 }
 
-/// Waits until a new instance of the agent, other than `before`, satisfies `is_done`.
+/// Waits up to `limit` until the agent satisfies `is_done`. Fails if the agent ends instead.
+///
+/// `before` is the agent's state from before the request. While the list still shows that state,
+/// the request has not taken effect yet, and we keep waiting.
 pub(super) async fn wait_for(
     client: &Client,
     out: &Out,
@@ -508,7 +604,7 @@ pub(super) async fn wait_for(
                 ControlFlow::Break(Err(CliError::Failed(text)))
             }
             None => ControlFlow::Continue(format!(
-                "{name} has no node yet: {}",
+                "{name} has no computer yet: {}",
                 agent.waiting.join("; ")
             )),
             Some(_) => ControlFlow::Continue(format!("{name} is {}", text::agent_state(agent))),
@@ -518,7 +614,7 @@ pub(super) async fn wait_for(
     wait::until(client, out, &Topic::Agents, limit, check).await
 }
 
-/// Explains the placement of an agent, or of each replica of a service.
+/// Explains the placement of an agent, or of each of its replicas.
 async fn explain(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let instances = instance_names(client, name).await?;
 
@@ -545,7 +641,7 @@ fn print_placement(out: &Out, reply: &PlacementView) {
         let rows: Vec<_> = reply.candidates.iter().map(candidate_row).collect();
 
         let mut lines: Vec<_> = reply.waiting.iter().map(ToString::to_string).collect();
-        lines.push(table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows));
+        lines.push(table(&["COMPUTER", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows));
         lines.join("\n")
     });
 }
@@ -584,22 +680,30 @@ mod tests {
 
     #[test]
     fn start_fails_if_the_program_crashes_during_its_trial() {
-        let view = |phase: &str, restarts: u32, code: i32| -> AgentView {
-            let reason = ExitReason::Exited { code };
-            let view = serde_json::json!({
-                "id": "a", "runtime": { "kind": "builtin", "agent": "echo" }, "ports": [],
-                "capabilities": [], "restart": {}, "stop_ms": 0, "should_run": true,
-                "owner": NodeId([1; 32]), "waiting": [], "phase": phase, "restarts": restarts,
-                "last_exit": AgentExit { reason, tail: Vec::new(), handling: false },
-                "health": "healthy",
-            });
-            serde_json::from_value(view).unwrap()
-        };
         let initial_view = view("running", 1, 1);
 
         assert!(has_crashed(&initial_view, &view("running", 2, 1)));
         assert!(has_crashed(&initial_view, &view("finished", 1, 1)));
         assert!(!has_crashed(&initial_view, &view("finished", 1, 0)));
         assert!(!has_crashed(&initial_view, &initial_view));
+    }
+
+    #[test]
+    fn program_that_exited_with_an_error_is_listed_as_failed() {
+        assert_eq!(text::agent_state(&view("finished", 0, 1)), "failed");
+        assert_eq!(text::agent_state(&view("finished", 0, 0)), "finished");
+        assert_eq!(text::agent_state(&view("running", 1, 1)), "running");
+    }
+
+    fn view(phase: &str, restarts: u32, code: i32) -> AgentView {
+        let reason = ExitReason::Exited { code };
+        let view = serde_json::json!({
+            "id": "a", "runtime": { "kind": "builtin", "agent": "echo" }, "ports": [],
+            "capabilities": [], "restart": {}, "stop_ms": 0, "should_run": true,
+            "owner": NodeId([1; 32]), "waiting": [], "phase": phase, "restarts": restarts,
+            "last_exit": AgentExit { reason, tail: Vec::new(), handling: false },
+            "health": "healthy",
+        });
+        serde_json::from_value(view).unwrap()
     }
 }

@@ -18,7 +18,7 @@ use super::{
     text,
 };
 
-/// Returns `true` if joining affects more than the events of this node.
+/// Returns `true` if the node's current cluster has other members, or any state besides events.
 pub(super) fn has_state(plan: &JoinPlan) -> bool {
     plan.others > 0 || rows(plan).iter().any(|row| row.items.count > 0)
 }
@@ -32,17 +32,18 @@ struct PlanRow<'a> {
 }
 
 fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 10] {
-    const MOVES: &str = "move with this node";
+    const MOVES: &str = "move with this computer";
     const STAYS: &str = "stay in the cluster";
     const ARCHIVED: &str = "are archived";
     const COPIED: &str = "are copied, so both clusters have them";
 
+    // If other members stay behind, the old cluster lives on and keeps its agents and secrets.
     let (agents_outcome, secrets_outcome) = if plan.others > 0 {
         (COPIED, COPIED)
     } else {
         (
-            "move with this node if it joins as an operator",
-            "are shared there if this node joins as an operator",
+            "move with this computer if it joins as an operator",
+            "are shared there if this computer joins as an operator",
         )
     };
 
@@ -62,7 +63,7 @@ fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 10] {
 
 /// Formats a join plan.
 pub(super) fn plan(plan: &JoinPlan) -> String {
-    let mut lines = vec![format!("When this computer leaves the cluster {}:", plan.cluster_name)];
+    let mut lines = vec![format!("When this computer leaves “{}”:", plan.cluster_name)];
 
     for PlanRow { label, items, outcome } in rows(plan) {
         let Listed { count, names } = items;
@@ -75,7 +76,7 @@ pub(super) fn plan(plan: &JoinPlan) -> String {
         lines.push(format!("  {label} ({count}) {outcome}: {}{ellipsis}", names.join(", ")));
     }
 
-    lines.push(format!("  Events of this node ({}) move with it", plan.events));
+    lines.push(format!("  Events of this computer ({}) move with it", plan.events));
     if plan.others > 0 {
         lines.push(format!("  Other members ({}) stay in the cluster", plan.others));
     } else {
@@ -119,8 +120,8 @@ fn archive_text(archive: &Archive) -> String {
     let Archive { left: left_at, state, group } = archive;
     let agents: Vec<_> = state.agents.iter().map(|spec| spec.name.to_string()).collect();
     let mut lines = vec![
-        format!("Left the cluster {} at {}.", state.cluster_name, text::format_time(*left_at)),
-        format!("Agents of this node's user: {}.", join_or_none(&agents)),
+        format!("Left “{}” at {}.", state.cluster_name, text::format_time(*left_at)),
+        format!("Agents of this computer's user: {}.", join_or_none(&agents)),
     ];
     if group.is_none() {
         lines.push("The cluster state could not be read.".to_owned());

@@ -54,11 +54,11 @@ mod trace;
 mod workflow;
 pub(super) use adopt::{AdoptArgs, ReleaseArgs};
 pub(super) use agent::{
-    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, ImagesArgs, LogsArgs, MoveArgs, SetAgentArgs,
-    StartArgs, TopicVerb, UpdateTarget, UpdateVerb,
+    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, ImagesArgs, LogsArgs, MoveArgs, PortArg,
+    RollbackArgs, SetAgentArgs, StartArgs, TopicVerb, UpdateTarget, UpdateVerb,
 };
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};
-pub(super) use autostart::ServiceVerb;
+pub(super) use autostart::AutostartVerb;
 pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
@@ -92,22 +92,6 @@ pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, parse_key};
 pub(super) use trace::TraceVerb;
 pub(super) use workflow::WorkflowVerb;
 
-const EXIT_CODES: &str = "\
-A cluster in three steps:
-  covey node                     on each machine; keep it running
-  covey join 192.168.1.7         on the second: requests to join, prints a code
-  covey accept 407915            on both: compare the codes, then accept
-
-Exit codes:
-  0  success
-  1  refused or failed; a task, workflow, vote or question ended in failure or rejection
-  2  invalid arguments or settings
-  3  no node runs with this data folder
-  4  timed out
-  5  `covey status`, `covey doctor`: something needs attention
-  `covey run` and `covey job wait` return the code of the job, `covey map` the number of failed jobs,
-  and `covey exec` the code of its command.";
-
 /// Verbs that mean the same after a noun: `covey job list` is `covey job ls`.
 const SYNONYMS: &[&[&str]] = &[
     &["ls", "list", "ps"],
@@ -117,15 +101,15 @@ const SYNONYMS: &[&[&str]] = &[
     &["add", "create"],
 ];
 
-/// Run the computers on a LAN as one cluster, without a server.
+/// Keep your containers and programs running on the computers in your home.
 #[derive(Debug, Parser)]
-#[command(name = "covey", version, after_help = EXIT_CODES, arg_required_else_help = true)]
-#[command(infer_subcommands = true, mut_subcommands = with_synonyms)]
+#[command(name = "covey", version, arg_required_else_help = true)]
+#[command(infer_subcommands = true, disable_help_subcommand = true, mut_subcommands = with_synonyms)]
 pub(super) struct Covey {
     #[command(flatten)]
     pub(super) place: NodeSelector,
-    /// Print results and errors as JSON: one document, or one line each for commands that follow
-    #[arg(long, global = true)]
+    /// Print results and errors as JSON
+    #[arg(long, global = true, display_order = 900)]
     pub(super) json: bool,
     #[command(subcommand)]
     pub(super) verb: Verb,
@@ -134,12 +118,11 @@ pub(super) struct Covey {
 /// Selects the node of this machine.
 #[derive(Clone, Debug, Args)]
 pub(super) struct NodeSelector {
-    /// Profile of the node on this machine, `default` unless stated; each profile has its own data
-    /// folder; also as the variable `COVEY_PROFILE`
-    #[arg(long, global = true, value_name = "NAME")]
+    /// Profile to use, if you run Covey twice here
+    #[arg(long, global = true, display_order = 900, value_name = "NAME")]
     pub(super) profile: Option<String>,
-    /// Data folder, instead of the profile's; also as the variable `COVEY_HOME`
-    #[arg(long, global = true, value_name = "DIR")]
+    /// Covey's data folder, instead of the profile's
+    #[arg(long, global = true, display_order = 900, value_name = "DIR")]
     pub(super) data: Option<PathBuf>,
 }
 
@@ -234,90 +217,90 @@ impl NodeSelector {
 pub(super) enum Verb {
     #[command(flatten)]
     Everyday(EverydayVerb),
-    /// Import a compose file, Procfile or MCP configuration, or apply its changes
+    /// Start a compose file or Procfile, or apply your changes to it
+    // Without the alias, `covey up` would be short for `covey uptime`.
+    #[command(alias = "up")]
     Apply(ImportArgs),
-    /// List the stacks of Docker Compose, or take one over with its data
+    /// Take over a Docker Compose stack with its data, or list them
     Adopt(AdoptArgs),
     /// Hand a stack back to Docker Compose
     Release(ReleaseArgs),
-    /// Print and edit the compose text of a stack
+    /// Show and edit a stack's compose file and variables
     #[command(after_help = "Examples:
   covey stack cat wiki
   covey stack edit wiki
   covey stack env wiki TAG=2.1
   covey stack diff wiki          compares the stack with the file that it came from
-  covey agent pull wiki          updates its images
-  covey agent undo wiki          undoes that update")]
+  covey pull wiki                updates its images
+  covey rollback wiki            undoes that update")]
     Stack {
         #[command(subcommand)]
         verb: StackTextVerb,
     },
     /// Print all agents and schedules as a file for `covey apply`
     #[command(
-        after_help = "The file has no data and no values of secrets: see `covey data export`."
+        after_help = "The file doesn't include your data or secret values. To back up data, use `covey data export`."
     )]
     Export,
-    /// Show the cluster and its open problems, or one agent
-    #[command(
-        after_help = "The exit code is 5 while a problem is open, or the agent does not run."
-    )]
+    /// Show the cluster's health and problems, or check one agent
+    #[command(after_help = "Exits with 5 if there is a problem, or if the agent isn't running.")]
     Status {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Option<Name>,
     },
-    /// Try Covey with a throwaway cluster of three computers on this one
+    /// Try Covey with three pretend computers
     Demo(DemoArgs),
-    /// Explain why nodes are not found or not reachable, and how to fix it
+    /// Find out why your computers can't reach each other
     Doctor,
-    /// Join a cluster by invite link, or request to join the node at an address
+    /// Join a cluster, by invite link or by address
     #[command(after_help = "Examples:\n  covey join 'covey://join/…'\n  covey join 192.168.1.7")]
     Join(JoinArgs),
-    /// Accept a join request, on both computers; compare the code on both screens first
+    /// Accept a join request, if both computers show the same code
     Accept {
-        /// Name, id or id prefix of the node, or the six digits of its code
+        /// The six-digit code, or the other computer's name or id
         #[arg(value_name = "CODE")]
         node: String,
-        /// Role of the new member; default: admin for the second node of a cluster, otherwise
-        /// operator
+        /// What the new computer may do. Default: admin for your second computer, and operator for
+        /// later ones
         #[arg(long, value_parser = choice::<Role>(ROLES))]
         role: Option<Role>,
     },
     /// Run a command or a shell in a running agent
     Exec(ExecArgs),
-    /// Run a command once on the least busy computer, with its output here
+    /// Run a command once, on the least busy computer
     Run(Box<RunArgs>),
-    /// Run a command for each argument, on all computers at once
+    /// Run a command for many files, on all computers at once
     Map(Box<MapArgs>),
-    /// Jobs: commands that `covey run` and `covey map` have started
+    /// Follow and cancel the jobs of `covey run` and `covey map`
     Job {
         #[command(subcommand)]
         verb: JobVerb,
     },
-    /// Connect an assistant to MCP servers of the cluster
+    /// Connect an AI assistant to your MCP servers
     Mcp(McpArgs),
-    /// Assistants: their calls, and their keys for HTTP
+    /// See which tools your AI assistants call, and manage their keys
     Assistant {
         #[command(subcommand)]
         verb: AssistantVerb,
     },
-    /// Agents: the everyday commands, and calls, tools and placement
+    /// Do more with an agent: change its settings, or call it
     Agent {
         #[command(subcommand)]
         verb: AgentVerb,
     },
-    /// Data of agents: snapshots, restore, conflicts, export
+    /// Restore files from snapshots, make backups, resolve conflicts
     #[command(after_help = data::DATA_HELP)]
     Data {
         #[command(subcommand)]
         verb: DataVerb,
     },
-    /// Tasks: work for any agent with the required capabilities
+    /// Queue work for any agent that can do it
     Task {
         #[command(subcommand)]
         verb: TaskVerb,
     },
-    /// Ask the models of several computers, and print the answer of the majority
+    /// Ask several models, and print the answer that most give
     Ask(Box<AskModelsArgs>),
     /// Ask people or models to vote, or to approve a step of a script
     #[command(after_help = session::USES)]
@@ -325,23 +308,23 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: SessionVerb,
     },
-    /// Auctions: open, bid, close
+    /// Sell something for credits, or place a bid
     Auction {
         #[command(subcommand)]
         verb: AuctionVerb,
     },
-    /// Events: search, follow, append, export
+    /// Search and follow what happened in the cluster
     Event {
         #[command(subcommand)]
         verb: EventVerb,
     },
-    /// Show the load of computers and agents, the busiest first
+    /// Show the load of computers and agents, busiest first
     #[command(alias = "stats")]
     Top,
-    /// List the computers of the cluster
+    /// List the computers in your cluster
     #[command(aliases = ["computers", "members"])]
     Nodes,
-    /// Metrics of computers and agents: time series, export
+    /// Show and export past CPU, memory and traffic figures
     #[command(after_help = "Examples:
   covey metric ls
   covey metric get kitchen --metric cpu --span 24h
@@ -351,7 +334,7 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: MetricVerb,
     },
-    /// Problems: list, dismiss, test notifications
+    /// List and dismiss problems, and test your notifications
     #[command(after_help = "Examples:
   covey problem ls
   covey problem dismiss kitchen
@@ -361,59 +344,61 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: Option<ProblemVerb>,
     },
-    /// Traces: the steps of a request on all computers
+    /// Follow one request across your computers
     Trace {
         #[command(subcommand)]
         verb: TraceVerb,
     },
-    /// Schedules: commands and tasks at planned times
+    /// Run commands at set times, like cron
     Schedule {
         #[command(subcommand)]
         verb: ScheduleVerb,
     },
-    /// Workflows: commands and tasks that depend on each other
+    /// Run several steps that depend on each other
     Workflow {
         #[command(subcommand)]
         verb: WorkflowVerb,
     },
-    /// Show how tasks are distributed over agents; choose the strategy
+    /// Show or choose how tasks are spread over agents
     Balancer {
         #[command(subcommand)]
         verb: Option<BalancerVerb>,
     },
-    /// Language models of all computers: list, chat, copy
+    /// List, copy and chat with your language models
     Model {
         #[command(subcommand)]
         verb: ModelVerb,
     },
-    /// Questions to people: ask, answer
+    /// Ask a person from a script, or answer a question
     Question {
         #[command(subcommand)]
         verb: QuestionVerb,
     },
-    /// Keep a computer to yourself for a time; free unless someone else wants it too
+    /// Keep a computer to yourself for a while
+    ///
+    /// It's free, unless someone else wants the same time.
     Reserve(ReserveArgs),
-    /// Reservations: see who holds what, and give up yours
+    /// See who has reserved what, or give up your reservation
     Reservation {
         #[command(subcommand)]
         verb: ReservationVerb,
     },
-    /// Credits: accounts, statements, transfers, holds
+    /// Show, issue and transfer the credits for auctions
     Ledger {
         #[command(subcommand)]
         verb: LedgerVerb,
     },
-    /// Topics: messages to every subscribed agent
+    /// Send a message to every agent that subscribed to a topic
     Topic {
         #[command(subcommand)]
         verb: TopicVerb,
     },
-    /// Names: register, look up, search, watch
+    /// Register and look up names, so that programs find each other
     Name {
         #[command(subcommand)]
         verb: NameVerb,
     },
-    /// Circuit breakers, bulkheads and rate limits for calls from this node
+    /// Show and reset circuit breakers and rate limits
     #[command(after_help = "Examples:
   covey guard
   covey guard reset adder
@@ -422,48 +407,48 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: Option<GuardVerb>,
     },
-    #[command(flatten)]
-    Primitive(PrimitiveVerb),
-    /// Secrets that agents get as environment variables
+    /// Store passwords and tokens for your agents
     Secret {
         #[command(subcommand)]
         verb: SecretVerb,
     },
-    /// Logins for registries with private images
+    /// Log in to a registry, so that Covey can pull private images
     Registry {
         #[command(subcommand)]
         verb: RegistryVerb,
     },
-    /// Certificates for HTTPS in your network; without a command, show them
+    /// Set up HTTPS in your network, or show its certificates
     Https {
         #[command(subcommand)]
         verb: Option<HttpsVerb>,
     },
-    /// Phones and tablets that may open the panel of this computer
+    /// Let a phone or tablet open this computer's panel
     Device {
         #[command(subcommand)]
         verb: DeviceVerb,
     },
-    /// Show the Raft group with its locks, counters and variables; recover it
+    /// Use locks, elections, counters and shared variables
+    ///
+    /// Without a command, this lists them, and shows the computers that vote on changes.
     Coordination {
         #[command(subcommand)]
         verb: Option<CoordinationVerb>,
     },
-    /// Settings of the cluster and of its nodes
+    /// Show and change Covey's settings
     #[command(alias = "config")]
     Setting {
         #[command(subcommand)]
         verb: SettingVerb,
     },
-    /// Run a node without a window; or manage computers: invite, drain, revoke
+    /// Run Covey without a window, or add and remove computers
     Node(Box<NodeArgs>),
-    /// Start the node with the computer, without a window
-    #[command(after_help = autostart::SERVICE_HELP)]
-    Service {
+    /// Start Covey with the computer, without a window
+    #[command(after_help = autostart::AUTOSTART_HELP)]
+    Autostart {
         #[command(subcommand)]
-        verb: ServiceVerb,
+        verb: AutostartVerb,
     },
-    /// Execute a command of the control interface by its name, and print the reply as JSON
+    /// Call Covey's HTTP API, and print the reply as JSON
     #[command(after_help = "Examples:\n  covey api node.list\n  \
         covey api name.lookup '{\"name\": \"adder\"}'")]
     Api {
@@ -476,14 +461,22 @@ pub(super) enum Verb {
     /// Print the control interface in TypeScript
     #[command(hide = true)]
     Bindings,
-    /// Print the script that completes commands and names in a shell
+    /// Print the script for Tab completion in your shell
     #[command(after_help = "The packages install these scripts. Without a package:
   source <(covey completion bash)     in ~/.bashrc
   source <(covey completion zsh)      in ~/.zshrc, after compinit
   covey completion fish | source      in ~/.config/fish/config.fish")]
     Completion {
-        /// Shell that reads the script
+        /// Your shell
         shell: Shell,
+    },
+    /// Show the help for a command, or list all commands
+    Help {
+        /// Command to explain, such as `job logs`
+        command: Vec<String>,
+        /// List all commands, the global options and the exit codes
+        #[arg(long, short, conflicts_with = "command")]
+        all: bool,
     },
     /// Print the version
     Version,

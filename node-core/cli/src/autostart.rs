@@ -1,8 +1,9 @@
-//! Implements `covey service`: a headless node that the operating system starts.
+//! Implements `covey autostart`: a headless node that the operating system starts.
 //!
-//! The node runs as the user who installs the service, with the data folder of a profile, so all
-//! other commands find it as they find any node. Each operating system has its own `Launcher`, and
-//! all launchers compile on every system.
+//! The node runs as the user who installs the service, and uses the ordinary data folder of a
+//! profile (a separate Covey, selected with `--profile`). All other commands therefore find it as
+//! they find any node. Each operating system has its own `Launcher`, and all launchers compile on
+//! every system.
 
 mod launchd;
 mod systemd;
@@ -21,7 +22,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{
     CliError, CliResult,
-    args::{NodeSelector, ServiceVerb},
+    args::{AutostartVerb, NodeSelector},
     client::Client,
     node,
     out::Out,
@@ -29,13 +30,13 @@ use super::{
 
 /// Timeout for the first answer of a node, which may have to open large stores on a memory card.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
-/// Interval of the requests to a starting node, which usually takes half a second.
+/// How often to ask a starting node whether it is up. A start usually takes half a second.
 const START_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Variables that a service keeps from the shell: they locate the data folder, programs, and the
 /// container engine.
 const KEPT_VARIABLES: [&str; 4] = ["HOME", "XDG_DATA_HOME", "PATH", "DOCKER_HOST"];
 
-/// Node of one profile, as a service.
+/// Everything that the operating system needs to know to run one profile's node.
 #[derive(Debug)]
 struct Service {
     profile: String,
@@ -68,49 +69,54 @@ enum Trigger {
     Login,
 }
 
-/// Result of `covey service status`.
+/// Result of `covey autostart status`.
 #[derive(Debug, Serialize)]
 struct ServiceStatus {
+    /// `None` if the service is not installed.
     starts_at: Option<Trigger>,
     running: bool,
     data_folder: PathBuf,
 }
 
-/// Executes a verb of `covey service`.
-pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: ServiceVerb) -> CliResult<()> {
-    // The headless package brings its own service, which starts with the computer.
-    if matches!(verb, ServiceVerb::Status) && selector.selects_package() {
+/// Executes a verb of `covey autostart`.
+pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: AutostartVerb) -> CliResult<()> {
+    // The Linux package for headless computers installs its own service, which starts at boot.
+    if matches!(verb, AutostartVerb::Status) && selector.selects_package() {
         return report(out, Some(Trigger::Boot), selector.data_folder()?).await;
     }
 
     let profile = selector.profile_name().ok_or_else(|| {
-        CliError::Usage("a service runs a profile: use neither --data nor COVEY_HOME".to_owned())
+        CliError::Usage(
+            "autostart doesn't work with --data or COVEY_HOME; leave them out, or use --profile"
+                .to_owned(),
+        )
     })?;
     let folder = selector.options()?.data_dir;
     let launcher = Service::of(profile)?.launcher()?;
     let is_installed = launcher.trigger().is_some();
-    let holder = Holder::find(&folder);
+    // A running node holds the lock on its data folder.
+    let running_node = Holder::find(&folder);
 
     match verb {
-        ServiceVerb::Status => {}
-        ServiceVerb::Install => {
+        AutostartVerb::Status => {}
+        AutostartVerb::Install => {
             // If the service is installed already, a running node counts as the service's own.
-            let other_node = if is_installed { None } else { holder };
+            let other_node = if is_installed { None } else { running_node };
             check_installable(other_node)?;
             launcher.install(out)?;
             start(&*launcher, &folder).await?;
         }
-        ServiceVerb::Start | ServiceVerb::Uninstall { .. } if !is_installed => {
-            let text = "the service is not installed; `covey service install` installs it";
+        AutostartVerb::Start | AutostartVerb::Uninstall { .. } if !is_installed => {
+            let text = "autostart is not installed; run `covey autostart install` first";
             return Err(CliError::Failed(text.to_owned()));
         }
-        ServiceVerb::Start => start(&*launcher, &folder).await?,
-        ServiceVerb::Uninstall { force } => {
-            if holder.is_some() {
+        AutostartVerb::Start => start(&*launcher, &folder).await?,
+        AutostartVerb::Uninstall { force } => {
+            if running_node.is_some() {
                 node::stop(&Client::find(&folder)?, out, &folder, force).await?;
             }
             launcher.uninstall()?;
-            out.done(&format!("the service is removed; the data stays in {}", folder.display()));
+            out.done(&format!("autostart is off; your data stays in {}", folder.display()));
             return Ok(());
         }
     }
@@ -122,13 +128,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: ServiceVerb) -
 fn check_installable(other_node: Option<Holder>) -> CliResult<()> {
     #[cfg(unix)]
     if rustix::process::geteuid().is_root() {
-        let text = "the agents of the cluster would run as root: run this as an ordinary user";
+        let text = "your agents would run as root; run this as an ordinary user, without sudo";
         return Err(CliError::Failed(text.to_owned()));
     }
 
-    if let Some(holder) = other_node {
+    if let Some(running_node) = other_node {
         return Err(CliError::Failed(format!(
-            "the node already runs as {holder}: stop it first, with `covey node stop`"
+            "Covey already runs as {running_node}; stop it first with `covey node stop`"
         )));
     }
 
@@ -147,7 +153,7 @@ async fn start(launcher: &dyn Launcher, folder: &Path) -> CliResult<()> {
         }
     };
     timeout(START_TIMEOUT, first_answer).await.map_err(|_| {
-        let text = "the node of the service does not answer; `covey node` prints the cause";
+        let text = "Covey didn't start in the background; run `covey node` to see why";
         CliError::TimedOut(text.to_owned())
     })
 }
@@ -168,7 +174,7 @@ async fn report(out: &Out, starts_at: Option<Trigger>, data_folder: PathBuf) -> 
             None => "not installed",
         };
         let node = if status.running { "running" } else { "not running" };
-        format!("service  {service}\nnode     {node}\ndata     {}", status.data_folder.display())
+        format!("service  {service}\nCovey    {node}\ndata     {}", status.data_folder.display())
     });
 
     if starts_at.is_some() && status.running { Ok(()) } else { Err(CliError::UNHEALTHY) }

@@ -9,20 +9,28 @@ use covey_node::control::{GetStatus, ListAgents, ListNodes};
 use covey_node_logic::node::NodeState;
 use covey_types::Name;
 
-use super::{CliError, CliResult, args::EverydayVerb, client::Client, out::Out};
+use super::{
+    CliError, CliResult,
+    args::{EverydayVerb, UpdateVerb},
+    client::Client,
+    out::Out,
+};
 
 /// Returns the existing agents that a command changes.
 pub(super) fn changed_agents(verb: &EverydayVerb) -> &[Name] {
     match verb {
         EverydayVerb::Start(args) if args.replace || args.existing_agent().is_some() => {
-            args.name.as_slice()
+            args.name().map(slice::from_ref).unwrap_or_default()
         }
         EverydayVerb::Stop { names, .. }
         | EverydayVerb::Restart { names, .. }
         | EverydayVerb::Rm { names, .. } => names,
+        EverydayVerb::Update(UpdateVerb::Rollback(args)) => slice::from_ref(&args.target.name),
         EverydayVerb::Move(args) => slice::from_ref(&args.name),
         EverydayVerb::Start(_)
-        | EverydayVerb::Ls
+        | EverydayVerb::Update(_)
+        | EverydayVerb::Ls { .. }
+        | EverydayVerb::Ps { .. }
         | EverydayVerb::Show { .. }
         | EverydayVerb::Logs(_)
         | EverydayVerb::Open { .. }
@@ -40,6 +48,7 @@ pub(super) async fn confirm(client: &Client, out: &Out, name: &Name) -> CliResul
         return Ok(());
     }
 
+    // If this computer can still reach home, its view of the agent is up to date.
     let nodes = client.request(&ListNodes {}).await?;
     let sees_every_member = nodes.iter().all(|node| node.state == NodeState::Alive);
     let sees_a_member_at_home =
@@ -51,6 +60,7 @@ pub(super) async fn confirm(client: &Client, out: &Out, name: &Name) -> CliResul
         let has_name = agent.id == *name || agent.replica_of.as_ref() == Some(name);
         has_name && agent.node.is_none()
     });
+
     let may_run_at_home = is_cut_off && is_on_no_node;
     if !may_run_at_home {
         return Ok(());

@@ -62,18 +62,20 @@ pub(super) struct Client {
     endpoint: Endpoint,
     /// Path of the data folder, for error messages.
     folder: String,
-    /// Process that holds the lock of the data folder; `None` in a program of the node.
+    /// The node's process, which holds the lock on the data folder. `None` if this client runs
+    /// inside an agent or job; see `of_program`.
     holder: Option<Holder>,
     /// Tasks that drive the open HTTP connections.
     connections: TaskSet,
 }
 
-/// Timeout of requests that wait for no agent and no person: the node's own limit plus a margin.
+/// Timeout of ordinary requests, which don't wait for an agent or a person. It is a little longer
+/// than the node's own limit, so that the node's more specific error arrives first.
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout of requests that may wait as long as the node permits: an hour, plus a margin.
 pub(super) const MAX_TIMEOUT: Duration = Duration::from_hours(1).saturating_add(RESPONSE_TIMEOUT);
-/// Timeout of the node's proof that it knows the access token. The node needs no other member for
-/// the proof.
+/// Time for the node to prove that it knows the access token. It can be short, because the node
+/// computes the proof without asking other members.
 const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a proof in bytes. The limit leaves room for the error page of an unrelated
 /// program that listens on the port.
@@ -100,7 +102,8 @@ impl Client {
         }
     }
 
-    /// Returns the client of an agent or job, with the access token of that program.
+    /// Returns a client for a `covey` command that an agent or job has started. `token` is the
+    /// access token that the node gave to that agent or job.
     ///
     /// Waits for the address, because a node starts its agents before it opens its endpoint.
     pub(super) fn of_program(data: &Path, token: String) -> CliResult<Self> {
@@ -113,13 +116,17 @@ impl Client {
             match fs::read_to_string(HostConfig::address_file(data)) {
                 Ok(url) => break url,
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
-                    return Err(CliError::Io { what: "read the address of the node", source });
+                    return Err(CliError::Io {
+                        what: "read Covey's address from its data folder",
+                        source,
+                    });
                 }
                 Err(_) if Instant::now() >= deadline => return Err(stopped_node_error(folder)),
                 Err(_) => thread::sleep(RETRY_INTERVAL),
             }
         };
 
+        // The address file has no process id, and the client does not need one.
         let endpoint = Endpoint { url, token, pid: 0 };
         Ok(Self { endpoint, folder, holder: None, connections: TaskSet::default() })
     }
@@ -290,7 +297,7 @@ impl Client {
         Ok(format!("http://{agent}.localhost:{port}"))
     }
 
-    /// Returns the address for assistants that connect by HTTP.
+    /// Returns the address at which AI assistants reach the node's MCP server over HTTP.
     pub(super) fn mcp_url(&self) -> CliResult<String> {
         let port = self.endpoint.url.rsplit(':').next().ok_or(CliError::MalformedResponse(None))?;
         Ok(format!("http://localhost:{port}/mcp"))
@@ -315,8 +322,10 @@ impl Client {
         Ok(format!("{}/login/{code}", self.endpoint.url))
     }
 
-    /// Opens a connection to the node after verifying its identity: another program may have taken
-    /// over the port, and must not receive the token.
+    /// Opens a connection to the node, and returns it with the node's `host:port`.
+    ///
+    /// The node's identity is verified first: another program may have taken over the port, and
+    /// must not receive the token.
     async fn connect(&self) -> CliResult<(&str, Sender)> {
         let authority =
             self.endpoint.url.strip_prefix("http://").ok_or(CliError::MalformedResponse(None))?;
@@ -328,7 +337,8 @@ impl Client {
         }
     }
 
-    /// Verifies that the peer knows the token; returns `None` if the proof fails.
+    /// Connects, and challenges the peer with a random nonce to prove that it knows the token.
+    /// Returns `None` if the connection or the proof fails.
     async fn verify_identity(&self, authority: &str) -> Option<Sender> {
         let token = Token::read(&self.endpoint.token)?;
         let nonce = entropy::bytes().ok()?;
@@ -342,7 +352,8 @@ impl Client {
             let _result = connection.await;
         });
 
-        // The token of an agent or job needs no protection, because it expires when the node stops.
+        // Agents and jobs skip the proof. Another program can only get the port once the node has
+        // stopped, and by then their tokens have expired.
         if self.holder.is_none() {
             sender.ready().await.ok()?;
             return Some(sender);
@@ -370,7 +381,7 @@ impl Client {
 
     /// Returns the error for a request that got no response.
     fn lost_response_error(&self, error: &hyper::Error) -> CliError {
-        tracing::debug!(%error, "connection to the node was lost");
+        tracing::debug!(%error, "the connection to Covey was lost; check that it is running with `covey status`");
 
         // An `axum::Error` comes from the body of an upload, so the node is not at fault.
         if let Some(cause) = error.source().and_then(|cause| cause.downcast_ref::<axum::Error>()) {
@@ -382,11 +393,11 @@ impl Client {
     }
 }
 
-/// Returns the error for a held folder whose node does not respond on this machine.
+/// Returns the error for a data folder that `holder` has locked, although no node responds here.
 ///
-/// The machine name in the lock is compared only after the node has failed to respond. A different
-/// name alone does not prove that the node runs elsewhere, because a laptop may get another name in
-/// each network.
+/// The folder may be shared with another machine, whose name is then in the lock file. We look at
+/// that name only now, after the node has failed to respond. A different name alone does not prove
+/// that the node runs elsewhere, because a laptop may get another name in each network.
 fn no_node_error(folder: String, holder: Holder) -> CliError {
     if holder.remote_machine().is_some() {
         CliError::Elsewhere { folder, holder }
@@ -396,7 +407,7 @@ fn no_node_error(folder: String, holder: Holder) -> CliError {
 }
 
 fn timeout_error() -> CliError {
-    CliError::TimedOut("the node did not answer in time".to_owned())
+    CliError::TimedOut("Covey did not answer in time; the command may still finish".to_owned())
 }
 
 fn stopped_node_error(folder: String) -> CliError {
@@ -429,11 +440,12 @@ async fn read_body(body: Incoming) -> CliResult<Bytes> {
     }
 }
 
-/// Subscription to a topic.
+/// Subscription to a topic, which is a live table such as the list of agents. The node sends it as
+/// *frames*: first a snapshot of the rows, then patches with the changes.
 #[derive(Debug)]
 pub(super) struct Feed {
     socket: WebSocketStream<TcpStream>,
-    /// Frames of the last message that are not delivered yet.
+    /// Frames that `next` has yet to return. One WebSocket message can carry several frames.
     frames: VecDeque<Frame>,
 }
 
@@ -466,7 +478,7 @@ impl Feed {
         match self.next().await? {
             Some(Frame::Snapshot(rows) | Frame::Patch(rows)) => Ok(Some(rows.rows)),
             Some(Frame::Error { error, .. }) => Err(error.into()),
-            None => Err(CliError::Failed("the node stopped".to_owned())),
+            None => Err(CliError::Failed("Covey stopped on this computer".to_owned())),
         }
     }
 }
@@ -502,8 +514,10 @@ impl<T: DeserializeOwned> TopicTable<T> {
     }
 }
 
-/// Writes the files of an archive into the existing `folder`, which no path can leave. Existing
-/// folders keep their access rights, and an existing file fails the call.
+/// Unpacks a tar archive into `folder`, which must exist.
+///
+/// No entry can write outside `folder`, not even through `..` or a link. Existing subfolders keep
+/// their permissions, and an existing file causes an error instead of being overwritten.
 fn unpack(files: impl io::Read, folder: &Path) -> io::Result<()> {
     let folder = Dir::open_ambient_dir(folder, ambient_authority())?;
     let mut archive = Archive::new(files);

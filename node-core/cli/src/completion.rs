@@ -1,8 +1,8 @@
 //! Completion in shells.
 //!
-//! The script of `covey completion` calls `covey` at each Tab, with the variable [`VARIABLE`] set.
-//! Arguments whose value is called `AGENT` or `NODE` are completed with names from the running
-//! node.
+//! `covey completion` prints a script that makes the shell call `covey` at each Tab, with the
+//! environment variable [`REQUEST_VARIABLE`] set. Arguments whose placeholder in the help is
+//! `AGENT` or `NODE` are completed with names from the running node.
 
 use std::{env, ffi::OsString, time::Duration};
 
@@ -21,7 +21,7 @@ use super::{
 };
 
 /// Environment variable by which a shell requests candidates.
-const VARIABLE: &str = "COVEY_COMPLETE";
+const REQUEST_VARIABLE: &str = "COVEY_COMPLETE";
 /// Timeout of the request for names. The shell is blocked meanwhile.
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// Last line of the script for zsh. Zsh loads a file in `fpath` at the first Tab, so the script
@@ -36,9 +36,10 @@ pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
         Shell::Fish => (&Fish, ""),
     };
 
+    // "covey" is the script's name, the command to complete, and the program that completes it.
     let mut script = Vec::new();
     completer
-        .write_registration(VARIABLE, "covey", "covey", "covey", &mut script)
+        .write_registration(REQUEST_VARIABLE, "covey", "covey", "covey", &mut script)
         .map_err(|source| CliError::Io { what: "write the script", source })?;
 
     out.text(&format!("{}{suffix}", String::from_utf8_lossy(&script)));
@@ -50,9 +51,9 @@ pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
 /// This changes the environment, and must therefore run before any thread starts.
 pub(super) fn answer_shell() -> bool {
     let completion =
-        CompleteEnv::with_factory(|| with_name_candidates(Covey::command())).var(VARIABLE);
+        CompleteEnv::with_factory(|| with_name_candidates(Covey::command())).var(REQUEST_VARIABLE);
 
-    // An error message would garble the line that the user is typing.
+    // An error counts as answered, because a message would garble the line that the user is typing.
     completion.try_complete(env::args_os(), env::current_dir().ok().as_deref()).unwrap_or(true)
 }
 
@@ -70,7 +71,7 @@ fn attach_candidates(argument: Arg) -> Arg {
     }
 }
 
-/// Returns the names of all agents, and of the services whose replicas they are.
+/// Returns the names of all agents. A replica also contributes the name of its service.
 fn agents() -> Vec<CompletionCandidate> {
     let mut names = Vec::new();
     for agent in request(&ListAgents {}).unwrap_or_default() {
@@ -102,7 +103,8 @@ fn candidates(mut names: Vec<String>) -> Vec<CompletionCandidate> {
     names.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// Sends a request to the node that the typed line selects; returns `None` after any failure.
+/// Sends a request to the node that `--profile` or `--data` selects in the line being typed.
+/// Returns `None` after any failure.
 fn request<R: CommandRequest>(request: &R) -> Option<R::Reply> {
     let selector = NodeSelector {
         profile: option_value("--profile").and_then(|profile| profile.into_string().ok()),

@@ -1,8 +1,12 @@
-//! Implements `covey coordination`, and the commands for its primitives, such as `covey lock`.
+//! Implements `covey coordination` and its primitives, such as locks.
 //!
-//! `covey coordination` shows the Raft group, and repairs it after voters or a store are lost. The
-//! primitives (locks, elections, semaphores, barriers, decisions, counters and variables) suit
-//! scripts: they print a bare value, such as a fencing token, and report failure by the exit code.
+//! `covey coordination` shows the Raft group, and repairs it after voters are lost or the Raft
+//! store on disk is damaged. The primitives (locks, elections, semaphores, barriers, decisions,
+//! counters and variables) are made for scripts: they print a bare value, such as a fencing token,
+//! and report failure by the exit code.
+//!
+//! In the requests, `key` is an optional idempotency key: a retry with the same key has no second
+//! effect.
 
 mod lease;
 mod tables;
@@ -40,6 +44,7 @@ pub(super) async fn run(
 
     match verb {
         None => show(client, out).await,
+        Some(CoordinationVerb::Primitive(verb)) => run_primitive(client, out, verb).await,
         Some(CoordinationVerb::Recovery) => {
             let recovery = client.request(&GetRecovery {}).await?;
             let names = node::names_for(client, out).await?;
@@ -64,11 +69,7 @@ pub(super) async fn run(
     }
 }
 
-pub(super) async fn run_primitive(
-    client: &Client,
-    out: &Out,
-    verb: PrimitiveVerb,
-) -> CliResult<()> {
+async fn run_primitive(client: &Client, out: &Out, verb: PrimitiveVerb) -> CliResult<()> {
     match verb {
         PrimitiveVerb::Lock { verb } => lease::lock(client, out, verb).await,
         PrimitiveVerb::Election { verb } => lease::election(client, out, verb).await,
@@ -80,17 +81,19 @@ pub(super) async fn run_primitive(
     }
 }
 
-/// Rejects commands that lose data of the whole cluster, unless they are confirmed.
+/// Requires `--yes` for the commands that can make the whole cluster lose data.
 pub(super) fn check_confirmed(verb: &CoordinationVerb) -> CliResult<()> {
     let loss = match verb {
         CoordinationVerb::Recover { yes: false } => {
-            "changes that this node lacks would be lost, as `covey coordination recovery` shows"
+            "changes that never reached this computer would be lost (see `covey coordination \
+             recovery`)"
         }
         CoordinationVerb::Quarantine { yes: false } => {
             "the cluster would lose everything in the damaged store"
         }
         CoordinationVerb::Recover { yes: true }
         | CoordinationVerb::Quarantine { yes: true }
+        | CoordinationVerb::Primitive(_)
         | CoordinationVerb::Recovery
         | CoordinationVerb::Archive { .. }
         | CoordinationVerb::Replay { .. } => return Ok(()),
@@ -115,10 +118,12 @@ async fn barrier(client: &Client, out: &Out, verb: BarrierVerb) -> CliResult<()>
     }
 }
 
+/// Makes all parties that currently wait at `barrier` fail.
 async fn break_barrier(client: &Client, out: &Out, barrier: Name) -> CliResult<()> {
     let coordination = client.request(&GetCoordination {}).await?;
 
-    // The generation of a barrier is 0 while no party waits.
+    // A barrier can be reused, so the request names the current round, its generation. The
+    // generation is 0 while no party waits.
     let view = match coordination.barriers.iter().find(|view| view.name == barrier) {
         Some(view) if view.generation > 0 => view,
         _ => return Err(CliError::Failed(format!("no party waits at {barrier}"))),
@@ -157,7 +162,7 @@ async fn wait_at_barrier(
             let reason = match cause {
                 BarrierBreak::TimedOut => "timed out",
                 BarrierBreak::Left => "left",
-                BarrierBreak::NodeLost => "lost its node",
+                BarrierBreak::NodeLost => "lost its computer",
                 BarrierBreak::Interrupted => "interrupted it",
             };
             let node = node::names(client).await?.of(by.node);
@@ -184,6 +189,7 @@ async fn counter(client: &Client, out: &Out, verb: CounterVerb) -> CliResult<()>
     Ok(())
 }
 
+/// Executes a command on a decision: a named question whose first proposed answer wins.
 async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<()> {
     match verb {
         DecisionVerb::Propose { question, value } => {

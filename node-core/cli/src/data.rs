@@ -1,4 +1,4 @@
-//! Implements `covey data`: snapshots of the data folders of agents.
+//! Implements `covey data`, which manages the snapshots of agents' data folders.
 //!
 //! The cluster takes snapshots of an agent's data folder, and keeps a history of them on several
 //! computers. These commands list, compare, restore and export the snapshots. The node reads and
@@ -10,7 +10,10 @@ pub(crate) mod mounts;
 mod omissions;
 pub(crate) mod tables;
 
-use std::path::{self, Path};
+use std::{
+    io::{self, IsTerminal as _},
+    path::{self, Path},
+};
 
 use covey_node::control::{
     AcceptDataLoss, CommandRequest, DataHistory, DiffData, DiscardData, DownloadData, EventQuery,
@@ -21,7 +24,7 @@ use covey_os::clock;
 use covey_types::{Name, NodeId, Wall, agent::AgentSpec, event::EventKind};
 
 use self::{
-    omissions::{Omissions, without},
+    omissions::{Omissions, omitted_suffix},
     tables::{files_and_size, snapshot_label},
 };
 use crate::{
@@ -42,7 +45,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             show(client, out, &request, tables::files).await
         }
         DataVerb::Get { name, snapshot, folder, path } => {
-            let folder = absolute(&folder)?;
+            let folder = absolute_path(&folder)?;
             download(client, out, &DownloadData { name, snapshot, path, folder }).await
         }
         DataVerb::Put { name, folder } => put(client, out, &name, &folder).await,
@@ -54,10 +57,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             show(client, out, &request, tables::changes).await
         }
         DataVerb::Send { name } => edits::send(client, out, name).await,
-        DataVerb::Discard { name, id } => {
-            let text = format!("discarded {id} of {name}");
-            client.change(out, &DiscardData { name, id }, &text).await
-        }
+        DataVerb::Discard { name, id } => discard(client, out, name, id).await,
         DataVerb::Mounts { name, choice } => mounts::run(client, out, name, choice).await,
         DataVerb::Leftovers { verb } => leftovers::run(client, out, verb).await,
         DataVerb::AcceptLoss { name } => accept_loss(client, out, name).await,
@@ -66,12 +66,24 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
     }
 }
 
-/// End of the confirmation of a command that replaces files.
+/// Reassurance that `put` and `restore` print after they have replaced an agent's files.
 const HISTORY_NOTE: &str = "the former files stay in the history";
+
+/// Deletes data that no agent uses, such as the other side of a conflict. In a terminal, it asks
+/// first.
+async fn discard(client: &Client, out: &Out, name: Name, id: String) -> CliResult<()> {
+    let may_ask = !out.json && io::stdin().is_terminal() && io::stderr().is_terminal();
+    if may_ask && !out.confirm(&format!("Permanently delete the data {id} of {name}?")) {
+        return Err(CliError::Failed("nothing was deleted".to_owned()));
+    }
+
+    let text = format!("discarded {id} of {name}");
+    client.change(out, &DiscardData { name, id }, &text).await
+}
 
 /// Replaces the files of an agent by a copy of `folder`.
 async fn put(client: &Client, out: &Out, name: &Name, folder: &Path) -> CliResult<()> {
-    let request = PutData { name: name.clone(), folder: absolute(folder)? };
+    let request = PutData { name: name.clone(), folder: absolute_path(folder)? };
     let snapshot = client.request_within(&request, MAX_TIMEOUT).await?;
     out.result(&snapshot, || {
         format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(&snapshot))
@@ -81,7 +93,8 @@ async fn put(client: &Client, out: &Out, name: &Name, folder: &Path) -> CliResul
     unprotected::print_uncopied(client, out, name).await
 }
 
-/// Puts the files of a snapshot back, after naming the places that snapshots do not cover.
+/// Restores an agent's files from a snapshot. It first warns about the folders and volumes that
+/// snapshots don't cover, because those are not restored.
 async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult<()> {
     let name = &request.name;
     unprotected::print(client, out, Some(name)).await?;
@@ -98,7 +111,7 @@ async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult
     note_stopped_agent(client, out, name).await
 }
 
-/// Tells people that a stopped agent has not begun to use its new files.
+/// If the agent is stopped, tells the user that the new files take effect at its next start.
 async fn note_stopped_agent(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     if !out.json && agents.iter().any(|agent| agent.id == *name && !agent.should_run) {
@@ -107,7 +120,7 @@ async fn note_stopped_agent(client: &Client, out: &Out, name: &Name) -> CliResul
     Ok(())
 }
 
-/// Describes the data of an agent to people. Prints nothing for an agent without a data folder.
+/// Prints the section of `covey show` about an agent's data, if the agent has a data folder.
 pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     if out.json {
         return Ok(());
@@ -143,7 +156,7 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     Ok(())
 }
 
-/// Requests the start of a new agent whose data begins as a copy of `folder`.
+/// Starts a new agent whose data begins as a copy of `folder`. `pin` is the node to run it on.
 pub(super) async fn start(
     client: &Client,
     spec: AgentSpec,
@@ -154,17 +167,17 @@ pub(super) async fn start(
         return Err(CliError::Usage("`--data-from` needs `--keep-data`".to_owned()));
     }
 
-    let request = StartWithData { spec, pin, folder: absolute(folder)? };
+    let request = StartWithData { spec, pin, folder: absolute_path(folder)? };
     client.request_within(&request, MAX_TIMEOUT).await
 }
 
 /// Makes `folder` absolute for the node, whose working folder differs from that of this process.
-fn absolute(folder: &Path) -> CliResult<String> {
+fn absolute_path(folder: &Path) -> CliResult<String> {
     let usage_error =
         |reason| CliError::Usage(format!("the folder {}: {reason}", folder.display()));
 
-    // A leading `~` is left for the node to expand. The panel shows command lines with the path in
-    // quotes, where the shell does not expand it.
+    // Users copy commands from the panel, which puts paths in quotes. The shell does not expand a
+    // quoted `~`, so such a path is passed on unchanged for the node to expand.
     let path = if folder.starts_with("~") {
         folder.to_owned()
     } else {
@@ -193,7 +206,8 @@ async fn show<R: CommandRequest>(
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
     client.show(out, &ListData {}, |histories| tables::agents(histories, &names)).await?;
-    unprotected::print(client, out, None).await
+    let all_agents = None;
+    unprotected::print(client, out, all_agents).await
 }
 
 /// Lists the snapshots of an agent, followed by notes on the problems of its data.
@@ -223,7 +237,7 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
         format!(
             "wrote {intact}{subject} from {source} to {}{}",
             result.folder,
-            without(&result.unprotected)
+            omitted_suffix(&result.unprotected)
         )
     });
 
@@ -238,6 +252,7 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
     )))
 }
 
+/// Lets an agent start without waiting for the unreachable computer that has its newest data.
 async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
     let request = AcceptDataLoss { name: name.clone() };
@@ -246,7 +261,7 @@ async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 
 /// Exports the named agents, or all that have data. A failure of one does not stop the others.
 async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
-    let folder = absolute(folder)?;
+    let folder = absolute_path(folder)?;
     let histories = client.request(&ListData {}).await?;
 
     // An export of all agents could be taken for a complete backup, so it reports what it lacks.
@@ -269,7 +284,7 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
                     result.folder,
                     files_and_size(&result.snapshot),
                     snapshot_label(&result.snapshot),
-                    without(&result.unprotected)
+                    omitted_suffix(&result.unprotected)
                 ));
                 result.notes.iter().for_each(|note| out.note(note));
             }
@@ -281,6 +296,7 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
     }
 
     omissions.check()?;
+    // The errors are printed already, so only the exit code is left to set.
     if is_complete { Ok(()) } else { Err(CliError::Exit(1)) }
 }
 
@@ -322,14 +338,14 @@ async fn exported_names(
 /// Starts the named agents of an export, or all of them, with their data.
 async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
     let names = if names.is_empty() { None } else { Some(names) };
-    let request = ImportData { folder: absolute(folder)?, names };
+    let request = ImportData { folder: absolute_path(folder)?, names };
     let imported_agents = client.request_within(&request, MAX_TIMEOUT).await?;
 
     out.result(&imported_agents, || {
         let mut lines = Vec::new();
         for agent in &imported_agents {
             let time = text::format_time(agent.taken);
-            let missing = without(&agent.unprotected);
+            let missing = omitted_suffix(&agent.unprotected);
             lines.push(format!("starting {} with its data of {time}{missing}", agent.name));
         }
         lines.join("\n")
@@ -345,6 +361,7 @@ async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
     Ok(())
 }
 
+/// Returns the snapshot from which the agent would continue. A conflict can have a later time.
 fn newest(history: &DataHistory) -> Option<&SnapshotView> {
     history.snapshots.iter().find(|snapshot| snapshot.standing == SnapshotStanding::Newest)
 }

@@ -1,8 +1,8 @@
 //! Implements `covey demo`: a throwaway cluster of three real nodes on loopback.
 //!
-//! The process of the demo starts the nodes, and uses them through the control interface alone. Its
-//! proxy gives the cluster one address that outlasts each node. To clients, the folder of the demo
-//! looks like the data folder of a node, so every command of Covey works with it.
+//! The demo's main process starts the nodes, and uses them through the control interface alone. Its
+//! proxy gives the cluster one address that keeps working when a node is switched off. To clients,
+//! the demo's folder looks like a node's data folder, so ordinary Covey commands work with it.
 
 mod auction;
 mod cluster;
@@ -45,10 +45,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: DemoArgs) -> C
             print_book(out, &guestbook::read(folder::port()?).await?);
             Ok(())
         }
-        Some(DemoVerb::Off { computer }) => switch(out, computer, false).await,
-        Some(DemoVerb::On { computer }) => switch(out, computer, true).await,
+        Some(DemoVerb::Off { computer }) => {
+            switch(out, SwitchComputer { computer, on: false }).await
+        }
+        Some(DemoVerb::On { computer }) => switch(out, SwitchComputer { computer, on: true }).await,
         Some(DemoVerb::End) => end(out, &folder::client()?).await,
         Some(DemoVerb::Other(words)) => run_other(out, words).await,
+        // Users don't type these: the demo runs `covey demo process ROLE` for its own programs.
         Some(DemoVerb::Process(process)) => match process {
             DemoProcess::Computer { folder, name } => computer::run_node(&folder, name).await,
             DemoProcess::Guestbook => guestbook::serve().await,
@@ -79,10 +82,11 @@ fn print_book(out: &Out, book: &Book) {
     });
 }
 
-async fn switch(out: &Out, computer: String, on: bool) -> CliResult<()> {
-    let outcome = format!("{computer} is {}", if on { "on" } else { "off" });
-    let request = json!(SwitchComputer { computer, on });
-    folder::client()?.call("demo.switch", &request, MAX_TIMEOUT).await?;
+/// Asks the running demo to switch one of its computers on or off.
+async fn switch(out: &Out, request: SwitchComputer) -> CliResult<()> {
+    let outcome = format!("{} is {}", request.computer, if request.on { "on" } else { "off" });
+    let arguments = json!(request);
+    folder::client()?.call("demo.switch", &arguments, MAX_TIMEOUT).await?;
     out.done(&outcome);
     Ok(())
 }
@@ -93,18 +97,20 @@ async fn end(out: &Out, client: &Client) -> CliResult<()> {
     Ok(())
 }
 
-/// Runs another command of Covey against the demo.
+/// Runs an ordinary Covey command against the demo: `covey demo status` becomes `covey status` with
+/// `--data` set to the demo's folder.
 async fn run_other(out: &Out, words: Vec<OsString>) -> CliResult<()> {
     let mut arguments = vec![OsString::from("covey")];
     arguments.extend(words);
     let mut covey = crate::parse(&arguments).map_err(|error| {
-        // clap also reports `--help` as an error. Printing fails if the output is closed.
+        // clap also reports `--help` as an error, which must exit with 0. Real usage errors go to
+        // standard error and exit with 2. Printing only fails if the output is closed.
         let _ = error.print();
         CliError::Exit(if error.use_stderr() { 2 } else { 0 })
     })?;
 
     refuse_selection(&covey.place)?;
-    if matches!(covey.verb, Verb::Service { .. } | Verb::Demo(_)) {
+    if matches!(covey.verb, Verb::Autostart { .. } | Verb::Demo(_)) {
         return Err(CliError::Usage("this command doesn't work inside the demo".to_owned()));
     }
 
@@ -112,6 +118,7 @@ async fn run_other(out: &Out, words: Vec<OsString>) -> CliResult<()> {
     drop(folder::client()?);
     covey.place.data = Some(folder::path());
 
+    // A `--json` among `words` was not parsed until now, so `out` doesn't know about it.
     let json_out = Out::new(true);
     let out = if covey.json { &json_out } else { out };
 
@@ -119,7 +126,7 @@ async fn run_other(out: &Out, words: Vec<OsString>) -> CliResult<()> {
     Box::pin(crate::run(covey, out)).await
 }
 
-/// Returns the conversion of an I/O error that occurred while trying to do `what`.
+/// Returns a function for `map_err` that turns an I/O error into the message "cannot `what`".
 fn cannot(what: &'static str) -> impl Fn(io::Error) -> CliError {
     move |source| CliError::Io { what, source }
 }

@@ -21,7 +21,8 @@ pub(super) async fn doctor(client: &Client, out: &Out) -> CliResult<()> {
     if has_failed { Err(CliError::UNHEALTHY) } else { Ok(()) }
 }
 
-/// Formats the checks, followed by a table of the sources through which the node finds others.
+/// Formats the checks, followed by a table of discovery sources: the ways in which the node finds
+/// other nodes, such as multicast or DNS.
 pub(super) fn text(report: &DoctorReport) -> String {
     let checks: Vec<String> = report.checks.iter().map(check_text).collect();
     let rows: Vec<Vec<String>> = report.sources.iter().map(source_row).collect();
@@ -59,8 +60,8 @@ fn source_row(source: &SourceReport) -> Vec<String> {
         SourceState::Off => "off",
         SourceState::Searching => "searching",
         SourceState::Found => "found",
-        SourceState::NoneFound => "no nodes",
-        SourceState::OnlySelf => "this node",
+        SourceState::NoneFound => "no computers",
+        SourceState::OnlySelf => "this computer",
         SourceState::Failing => "failing",
     };
 

@@ -29,7 +29,10 @@ pub(super) enum CliError {
     #[error("{0}")]
     Usage(String),
     /// No node runs with the data folder.
-    #[error("no node runs with the data folder {folder}; start one with `{start_command}`")]
+    #[error(
+        "Covey isn't running on this computer (data folder {folder}); start it with \
+         `{start_command}`"
+    )]
     NoNode { folder: String, start_command: &'static str },
     /// No demo runs for this user.
     #[error("no demo is running; start one with `covey demo`")]
@@ -41,20 +44,26 @@ pub(super) enum CliError {
     )]
     Elsewhere {
         folder: String,
-        /// Machine and process that hold the folder.
+        /// Machine and process that have locked the folder.
         holder: Holder,
     },
     /// The operation timed out.
     #[error("{0}")]
     TimedOut(String),
     /// The connection was lost after the request was sent: the outcome is unknown.
-    #[error("the node was lost before it answered; the command may have been executed")]
+    #[error(
+        "the connection to Covey was lost; the command may have been executed, so check before \
+         you repeat it"
+    )]
     Lost,
     /// The response does not match this version of the control interface.
-    #[error("unknown response of the node: use the same version of Covey for both")]
+    #[error(
+        "can't understand the answer; if you just updated Covey, restart it so that the versions \
+         match"
+    )]
     MalformedResponse(#[source] Option<Box<dyn Error + Send + Sync>>),
     /// An operation of the operating system failed.
-    #[error("cannot {what}: {source}")]
+    #[error("cannot {what}")]
     Io {
         /// Operation that failed.
         what: &'static str,
@@ -64,21 +73,21 @@ pub(super) enum CliError {
     #[error("invalid settings")]
     Options(#[from] OptionsError),
     /// The node did not start.
-    #[error("the node did not start")]
+    #[error("Covey did not start")]
     Start(#[from] StartError),
-    /// The database could not be quarantined.
+    /// A damaged database could not be moved aside.
     #[error(transparent)]
     Quarantine(#[from] StoreQuarantineError),
     /// The control endpoint did not open.
-    #[error("the control endpoint did not open")]
+    #[error("can't open the port for the panel and the command line")]
     Endpoint(#[from] HttpEndpointError),
     /// The node stopped on an error.
-    #[error("the node stopped")]
+    #[error("Covey stopped")]
     Stopped(#[source] std::sync::Arc<covey_node::driver::StopCause>),
 }
 
 impl CliError {
-    /// Exit code of a check that has found, and already printed, a problem.
+    /// Result of a check, such as `covey doctor`, that has found a problem and already printed it.
     pub(super) const UNHEALTHY: Self = Self::Exit(5);
 
     /// Returns the error for a response that failed to parse with `cause`.
@@ -147,6 +156,13 @@ impl From<JobSetupError> for CliError {
 mod tests {
     use super::*;
     use crate::out::failure;
+
+    #[test]
+    fn cause_of_an_io_error_is_printed_once() {
+        let error = CliError::Io { what: "read", source: io::Error::other("disk is gone") };
+
+        assert_eq!(failure(&error), "covey: cannot read: disk is gone");
+    }
 
     #[test]
     fn malformed_response_names_its_cause() {

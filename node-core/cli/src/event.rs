@@ -92,7 +92,7 @@ async fn query_from_filter(client: &Client, filter: FilterArgs) -> CliResult<Eve
 
 async fn show(client: &Client, out: &Out, event: EventId) -> CliResult<()> {
     let Some(view) = client.request(&GetEvent { event }).await? else {
-        return Err(CliError::Failed(format!("event {event} is not stored on this node")));
+        return Err(CliError::Failed(format!("event {event} is not stored on this computer")));
     };
 
     let names = node::names_for(client, out).await?;
@@ -124,7 +124,7 @@ fn stats_text(stats: &EventStatistics, names: &NodeNameTable) -> String {
         ]);
     }
 
-    let titles = ["NODE", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
+    let titles = ["COMPUTER", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
     let days = stats.max_age_ms / 86_400_000;
     format!(
         "{} events use {} of {}, stored for {days} days; database size {}\n{}",
@@ -159,9 +159,11 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
     }
 }
 
-/// Formats an event: time, source, sentence, and the data of an application event.
+/// Formats an event as one line: its time, node and description. An event that an application
+/// appended also shows its correlation id and its body.
 pub(super) fn line(event: &EventView, names: &NodeNameTable) -> String {
-    // A change of the cluster state originates in the Raft group, so its actor is shown instead.
+    // For a change to the cluster state, the origin is the Raft group and not a node. The actor,
+    // the node that requested the change, is more useful there.
     let node = if event.payload.is_cluster_change() { event.actor } else { Some(event.origin) };
     let source = match node {
         Some(node) => names.of(node),

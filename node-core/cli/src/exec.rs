@@ -1,12 +1,12 @@
 //! Implements `covey exec`, which runs a command inside an agent, much like `docker exec`.
 //!
 //! After the node has started the command, three loops run side by side until one of them ends:
-//! one prints the output, one sends the input, and one follows the signals of the terminal.
+//! one prints the output, one sends the input, and one handles signals such as a window resize.
 
 mod terminal;
 
 use std::{
-    io::{self, Read as _, Write as _},
+    io::{self, IsTerminal as _, Read as _, Write as _},
     sync::Arc,
     thread,
     time::Duration,
@@ -14,7 +14,7 @@ use std::{
 
 use covey_node::control::{CloseExec, InputOutcome, OpenExec, ReadExec, WriteExec};
 use covey_runner::JobStream;
-use covey_types::exec::{ExecInput, ExecOutput};
+use covey_types::exec::{ExecInput, ExecOutput, TerminalSize};
 use tokio::{sync::mpsc, task::spawn_blocking, time::timeout};
 
 use super::{CliError, CliResult, args::ExecArgs, client::Client, out::Out};
@@ -27,7 +27,8 @@ const BROKEN_PIPE_EXIT_CODE: u8 = 141;
 const READ_SIZE: usize = 64 << 10;
 /// Capacity of the queue of input; reading waits while the queue is full.
 const INPUT_CAPACITY: usize = 4;
-/// Interval of the requests that keep the command running while a pager holds back its output.
+/// Longest pause between requests. The node ends a command whose client falls silent, and we stop
+/// asking for output while a pager such as `less` blocks it.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Exit status of a command, or the reason why it has none.
@@ -35,12 +36,17 @@ type CommandEnd = Result<u8, String>;
 
 /// Runs a command in an agent, and returns a nonzero exit status as `CliError::Exit`.
 pub(super) async fn run(client: &Client, out: &Out, args: ExecArgs) -> CliResult<()> {
-    let ExecArgs { name, service, no_terminal, no_input, command } = args;
     if out.json {
-        return Err(CliError::Usage("`--json` does not apply to the output of a command".into()));
+        return Err(CliError::Usage(
+            "`covey exec` prints the command's own output; leave out `--json`".into(),
+        ));
     }
 
-    let terminal = if no_terminal || no_input { None } else { terminal::size() };
+    let terminal = choose_terminal(out, &args)?;
+    // As with Docker, `-t` without `-i` does not forward standard input.
+    let reads_input = !args.input.no_input && (args.input.interactive || !args.tty);
+
+    let ExecArgs { name, service, command, .. } = args;
     let request = OpenExec { name, command: Some(command), service, terminal };
     let (input, queue) = mpsc::channel(INPUT_CAPACITY);
     let signals = terminal::Signals::listen().map_err(terminal_error)?;
@@ -49,28 +55,30 @@ pub(super) async fn run(client: &Client, out: &Out, args: ExecArgs) -> CliResult
     let exchange = async {
         // The guard restores the terminal at the end of this block, before any message is printed.
         let _raw_mode = match terminal {
-            Some(_) => Some(terminal::RawMode::enter().map_err(terminal_error)?),
-            None => None,
+            Some(_) if reads_input => Some(terminal::RawMode::enter().map_err(terminal_error)?),
+            _ => None,
         };
 
-        if no_input {
-            // The queue is still empty, so this cannot fail.
+        if reads_input {
+            spawn_input_reader(input.clone());
+        } else if terminal.is_none() {
+            // Close the command's input, so that it does not wait for any. The queue is still
+            // empty, so this cannot fail.
             let _ = input.try_send(Ok(ExecInput::End));
-        } else {
-            read_input(input.clone());
         }
 
         let resizes = if terminal.is_some() { Some(&input) } else { None };
         tokio::select! {
-                    last_output = print_output(client, &id, terminal.is_some()) => last_output,
-                    error = send_input(client, &id, queue) => Err(error),
-        code = signals.follow(resizes) => Err(CliError::Exit(code)),
-                }
+            command_end = print_output(client, &id, terminal.is_some()) => command_end,
+            error = send_input(client, &id, queue) => Err(error),
+            code = signals.wait_for_termination(resizes) => Err(CliError::Exit(code)),
+        }
     };
 
     let result = Box::pin(exchange).await;
     if result.is_err() {
-        // If this fails too, the node ends the command after its idle timeout.
+        // The command may still be running, so ask the node to end it. If this request fails too,
+        // the node ends the command after its idle timeout.
         let _ = client.request(&CloseExec { id }).await;
     }
 
@@ -84,9 +92,29 @@ pub(super) async fn run(client: &Client, out: &Out, args: ExecArgs) -> CliResult
     }
 }
 
+/// Decides whether the command gets a terminal, and returns its size. `None` means plain pipes.
+fn choose_terminal(out: &Out, args: &ExecArgs) -> CliResult<Option<TerminalSize>> {
+    if !args.tty {
+        let wants_pipes = args.no_terminal || args.input.no_input || args.input.interactive;
+        return Ok(if wants_pipes { None } else { terminal::size() });
+    }
+
+    if !cfg!(unix) {
+        out.note("covey: terminals don't work on Windows yet, so the command runs without one");
+        return Ok(None);
+    }
+    // A terminal would alter piped data, and the command would never see the end of its input.
+    if args.input.interactive && !io::stdin().is_terminal() {
+        let text = "the input is not a terminal; use `-i` instead of `-it`";
+        return Err(CliError::Usage(text.to_owned()));
+    }
+
+    Ok(Some(terminal::size().unwrap_or(terminal::DEFAULT_SIZE)))
+}
+
 /// Reads standard input on a detached thread, because a blocked read would keep the runtime from
 /// ending. A read error is passed on, so that partial input does not count as complete.
-fn read_input(input: mpsc::Sender<io::Result<ExecInput>>) {
+fn spawn_input_reader(input: mpsc::Sender<io::Result<ExecInput>>) {
     thread::spawn(move || {
         let mut buffer = vec![0; READ_SIZE];
         loop {
@@ -117,7 +145,7 @@ async fn send_input(
         let input = match timeout(KEEP_ALIVE_INTERVAL, queue.recv()).await {
             Ok(Some(Ok(input))) => Some(input),
             Ok(Some(Err(source))) => return CliError::Io { what: "read the input", source },
-            // A request without input only keeps the command running.
+            // There is nothing to send, so the request only serves as a keep-alive.
             Ok(None) | Err(_) => None,
         };
         let request = WriteExec { id: id.to_owned(), input };
@@ -126,7 +154,8 @@ async fn send_input(
         loop {
             match client.request(&request).await {
                 Ok(InputOutcome::Full) => {}
-                // Input for an ended command is discarded, while its output may still be unread.
+                // `Closed` is not an error: the command takes no more input, but we may still have
+                // its output to print.
                 Ok(InputOutcome::Accepted | InputOutcome::Closed) => break,
                 Err(error) => return error,
             }
@@ -137,7 +166,8 @@ async fn send_input(
 /// Prints the output of the command until its end.
 async fn print_output(client: &Client, id: &str, has_terminal: bool) -> CliResult<CommandEnd> {
     let request = ReadExec { id: id.to_owned() };
-    let out = Arc::new(Out::new(false));
+    let json = false;
+    let out = Arc::new(Out::new(json));
 
     loop {
         let pieces = client.request(&request).await?;
@@ -153,7 +183,9 @@ async fn print_output(client: &Client, id: &str, has_terminal: bool) -> CliResul
     }
 }
 
-/// Prints pieces of output, and returns the end of the command if they contain it.
+/// Prints pieces of output. Returns how the command ended, or `None` if it is still running.
+///
+/// The `base64` fields are named after their encoding in JSON; here they hold the decoded bytes.
 fn print(out: &Out, pieces: Vec<ExecOutput>, has_terminal: bool) -> CliResult<Option<CommandEnd>> {
     for piece in pieces {
         let is_written = match piece {

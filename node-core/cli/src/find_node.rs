@@ -27,7 +27,9 @@ pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
 
     match matches.as_slice() {
         [(id, _)] => Ok(*id),
-        [] => Err(CliError::Failed(format!("no node has the name or id {text:?}"))),
+        [] => Err(CliError::Failed(format!(
+            "no computer has the name or id {text:?}; `covey nodes` lists your computers"
+        ))),
         several => {
             let list = several
                 .iter()
@@ -39,7 +41,7 @@ pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
     }
 }
 
-/// Returns ids and names of the members.
+/// Returns each member's id and name, in the form that the function `node` searches.
 pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
     nodes.iter().map(|node| (node.id, node.name.as_str())).collect()
 }

@@ -32,7 +32,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<GuardVerb>) -> 
             Ok(())
         }
         Some(GuardVerb::ResetRate { operation, actor }) => {
-            let text = "rate limit reset on every node";
+            let text = "rate limit reset on every computer";
             client.change(out, &ResetRate { operation, actor }, text).await
         }
     }
@@ -41,14 +41,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<GuardVerb>) -> 
 async fn show(client: &Client, out: &Out) -> CliResult<()> {
     let view = client.request(&GetGuard {}).await?;
     let names = node::names_for(client, out).await?;
-    out.result(&view, || text(&view, &names));
+    out.result(&view, || limits_text(&view, &names));
     Ok(())
 }
 
-fn text(view: &GuardView, names: &NodeNameTable) -> String {
+fn limits_text(view: &GuardView, names: &NodeNameTable) -> String {
     let GuardView { concurrency, queue, gates, rates } = view;
     let mut parts = vec![format!(
-        "Calls of one agent from this node: {concurrency} concurrent, {queue} queued."
+        "Calls of one agent from this computer: {concurrency} concurrent, {queue} queued."
     )];
 
     if gates.is_empty() {
@@ -69,6 +69,8 @@ fn text(view: &GuardView, names: &NodeNameTable) -> String {
     parts.join("\n\n")
 }
 
+/// Formats the gate of one agent. A closed breaker lets calls pass, and an open one rejects them.
+/// After a while it becomes half open, and admits trial calls ("probes").
 fn gate_row(gate: &GateView, names: &NodeNameTable) -> Vec<String> {
     let breaker = match gate.breaker {
         BreakerPhase::Closed => "closed".to_owned(),
@@ -96,6 +98,8 @@ fn rate_row(rate: &RateView) -> Vec<String> {
         Some(actor) => actor.to_string(),
         None => "all".to_owned(),
     };
+
+    // Only a limit that the whole cluster shares has a count besides this node's own.
     let cluster_remaining = match rate.scope {
         RateScope::Cluster(_) if rate.no_majority => "no quorum".to_owned(),
         RateScope::Cluster(_) => match rate.cluster_remaining {

@@ -55,7 +55,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> 
             Ok(())
         }
         Some(HttpsVerb::Add { files }) => {
-            client.show(out, &AddCertificate { pem: read_pem(&files)? }, describe_own).await
+            client
+                .show(out, &AddCertificate { pem: read_pem(&files)? }, describe_user_certificate)
+                .await
         }
     }
 }
@@ -106,7 +108,7 @@ fn describe(view: &HttpsView) -> String {
     };
 
     let mut parts = vec![authority];
-    parts.extend(view.certificates.iter().map(describe_own));
+    parts.extend(view.certificates.iter().map(describe_user_certificate));
     if !view.addresses.is_empty() {
         parts.push(view.addresses.join("\n"));
     }
@@ -117,7 +119,8 @@ fn describe(view: &HttpsView) -> String {
     parts.join("\n\n")
 }
 
-fn describe_own(certificate: &OwnCertificateView) -> String {
+/// Describes a certificate that the user has added with `covey https add`.
+fn describe_user_certificate(certificate: &OwnCertificateView) -> String {
     let days = certificate.expires.since(clock::wall()).as_secs() / (24 * 60 * 60);
     let hosts = certificate.hosts.join(", ");
     format!("Your certificate for {hosts}: {days} days left, in the secret {}", certificate.secret)

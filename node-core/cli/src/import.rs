@@ -34,11 +34,11 @@ use super::{
 };
 
 /// Error message for a file from which no agent can be made.
-const NO_SERVICE_MESSAGE: &str = "the file has no service that can be an agent";
+const NO_SERVICE_MESSAGE: &str = "the file has no service that Covey can run";
 
 /// Shows the plan with its differences from the cluster, and applies it after consent.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
-    // Variables that are not valid UTF-8 are skipped.
+    // The files may refer to environment variables. Those that are not valid UTF-8 are skipped.
     let environment = env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
@@ -49,14 +49,18 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     };
 
     let client = match selector.client() {
-        Err(CliError::NoNode { .. }) if args.consent.plan => {
+        Err(CliError::NoNode { .. }) if args.consent.dry_run => {
             out.result(&plan.without_secrets(), || text::describe(&plan));
-            out.note("no node runs, so the plan is not compared with a cluster");
+            out.note(
+                "Covey isn't running, so this plan doesn't take your existing agents into account",
+            );
             return Ok(());
         }
         client => client?,
     };
 
+    // The node decides which mounts count as data, where `--mount` has not, and then works out the
+    // steps that lead from the current cluster to the plan.
     plan.choose_mounts(args.mount.clone());
     let plan = client.request_within(&ClassifyImport { plan }, MAX_TIMEOUT).await?;
     let comparison = client.request(&CompareImport { plan: plan.clone() }).await?;
@@ -64,7 +68,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     let edits = PlannedEdits::find(&client, out, &comparison).await;
     let description = description + &edits.describe();
 
-    if args.consent.plan {
+    if args.consent.dry_run {
         let mut json = to_json(&plan.without_secrets());
         if let Some(fields) = json.as_object_mut() {
             fields.insert("comparison".to_owned(), to_json(&comparison));
@@ -76,7 +80,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     if !out.json {
         out.line(&description);
     }
-    check(&comparison, args)?;
+    check_applicable(&comparison, args)?;
 
     let remove =
         if args.permissions.prune { comparison.names(ImportAction::Remove) } else { Vec::new() };
@@ -88,7 +92,8 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     let has_changes = step_count > 0 || !edits.is_empty();
     if has_changes && !args.consent.yes {
         if out.json || !io::stdin().is_terminal() {
-            let text = "add `--yes` to apply the plan, or `--plan` to see the plan alone";
+            let text = "nothing was changed; add `--yes` to apply the plan, or `--dry-run` to only see \
+                 it";
             return Err(CliError::Usage(text.to_owned()));
         }
         if !out.confirm("Apply this plan?") {
@@ -97,8 +102,11 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         }
     }
 
-    // The files go first, because a trial that fails would take them back.
+    // Send the files that the user has edited before applying the plan. An update whose trial start
+    // fails is rolled back, and that must not undo the edits too.
     edits.send(&client, out).await?;
+
+    // If the edits were the only change, don't go on to print "nothing to change".
     if step_count == 0 && !edits.is_empty() && !out.json {
         return Ok(());
     }
@@ -108,8 +116,8 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     apply(&client, out, &request, step_count).await
 }
 
-/// Checks that nothing prevents the plan.
-fn check(comparison: &ImportComparison, args: &ImportArgs) -> CliResult<()> {
+/// Fails if the plan is empty, or cannot be applied with these arguments.
+fn check_applicable(comparison: &ImportComparison, args: &ImportArgs) -> CliResult<()> {
     if comparison.steps.is_empty() {
         let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
         return Err(CliError::Failed(reason.to_owned()));
@@ -144,7 +152,7 @@ fn check_replaces_nothing(comparison: &ImportComparison) -> CliResult<()> {
     let taken_names = comparison.names(ImportAction::Replace);
     if !taken_names.is_empty() {
         return Err(CliError::Failed(format!(
-            "agents of these names exist: {}; replace them with `--replace`, or choose other names \
+            "these agents exist already: {}; replace them with `--replace`, or choose other names \
              with `--prefix`",
             taken_names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
         )));
@@ -152,11 +160,17 @@ fn check_replaces_nothing(comparison: &ImportComparison) -> CliResult<()> {
     Ok(())
 }
 
-/// Lets the node take the `count` steps of a plan, and reports their outcomes.
-async fn apply(client: &Client, out: &Out, request: &StartImport, count: usize) -> CliResult<()> {
+/// Has the node apply a plan, and reports the outcome of each step. The node stops at a failed
+/// step, so there may be fewer outcomes than `step_count`.
+async fn apply(
+    client: &Client,
+    out: &Out,
+    request: &StartImport,
+    step_count: usize,
+) -> CliResult<()> {
     let mut outcomes = Vec::new();
-    if count > 0 {
-        out.note("applying; the node continues if this command is ended ...");
+    if step_count > 0 {
+        out.note("applying; Covey continues even if you press Ctrl-C ...");
         let names: Vec<&Name> = request.plan.agents.iter().map(|agent| &agent.spec.name).collect();
         let work = client.request_within(request, MAX_TIMEOUT);
         outcomes = Box::pin(adopt::with_progress(client, out, &names, work)).await?;
@@ -167,25 +181,25 @@ async fn apply(client: &Client, out: &Out, request: &StartImport, count: usize) 
 
     for outcome in &outcomes {
         if let Some(error) = &outcome.error {
-            let rest = if outcomes.len() < count { " The later steps were not taken." } else { "" };
+            let rest =
+                if outcomes.len() < step_count { " The later steps were not taken." } else { "" };
             return Err(CliError::Failed(format!("{}: {error}{rest}", outcome.name)));
         }
     }
     Ok(())
 }
 
-/// Reads the files, and returns their plan. Every file after the first is an override.
+/// Reads the files, and returns their plan. As in Docker Compose, later files override the first.
 fn plan_from_files(
     args: &ImportArgs,
     environment: BTreeMap<String, String>,
 ) -> Result<ImportPlan, String> {
     let file = match args.files.first() {
         Some(file) => file.clone(),
-        None => DEFAULT_FILES
-            .into_iter()
-            .map(PathBuf::from)
-            .find(|path| path.exists())
-            .ok_or("this folder has no compose file; name the file to apply")?,
+        None => DEFAULT_FILES.into_iter().map(PathBuf::from).find(|path| path.exists()).ok_or(
+            "this folder has no compose file; give its path, as in `covey apply \
+                 wiki/compose.yaml`",
+        )?,
     };
     let overrides = args
         .files
@@ -206,7 +220,7 @@ fn plan_from_files(
     covey_import::plan_file(&file, &options).map_err(|error| error.message)
 }
 
-/// Prints the file that describes the cluster, and notes all that the file lacks.
+/// Prints a compose file that describes the cluster, with notes on what the file leaves out.
 pub(super) async fn export(client: &Client, out: &Out) -> CliResult<()> {
     let file = client.request(&ExportCluster {}).await?;
     if out.json {
@@ -215,6 +229,8 @@ pub(super) async fn export(client: &Client, out: &Out) -> CliResult<()> {
         out.text(file.text.trim_end());
     }
 
+    // The notes are also comments in the file. Repeat them only if the output is redirected, where
+    // the user would not see those comments.
     if !io::stdout().is_terminal() {
         for sentence in file.warnings.iter().chain(&file.omissions) {
             out.note(sentence);

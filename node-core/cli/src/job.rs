@@ -3,6 +3,8 @@
 //! A job is one run of a command on one node. `covey run` makes it feel like a local command: it
 //! uploads the files and standard input, prints the output as it arrives, downloads the requested
 //! files, and exits with the job's exit code. `covey job` inspects jobs afterwards.
+//!
+//! The cluster queues each job as a task, so a job's number is also valid in requests about tasks.
 
 mod download;
 pub(super) mod files;
@@ -44,7 +46,7 @@ const CANNOT_RUN_EXIT_CODES: [u8; 2] = [126, 127];
 /// Time after which the command prints why its job is still queued.
 const QUEUED_NOTE_DELAY: Duration = Duration::from_secs(2);
 
-/// Runs one command.
+/// Implements `covey run`.
 pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<()> {
     let RunArgs { send, fetch, no_input, detach, job, command } = args;
     let base_spec = spec(client, job).await?;
@@ -52,6 +54,8 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
 
     let send = files::send(client, send).await?;
     let stdin = if no_input { None } else { files::send_input(client, out).await? };
+    // This records the time, so that downloads don't overwrite files that the user edits from now
+    // on.
     let downloads = Downloads::begin();
     let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
     let job_spec = files::with_command(client, &command, base_spec).await?;
@@ -99,7 +103,8 @@ fn patterns_in_current_folder(fetch: &[String]) -> CliResult<Vec<FetchPattern>> 
 /// Prints the output of a job until its end, and returns its result.
 async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<JobView> {
     if !out.json {
-        socket.print(out, number, true).await?;
+        let until_job_ends = true;
+        socket.print(out, number, until_job_ends).await?;
     }
     if out.closed() {
         // The reader has left, for example `head` in `covey run … | head`.
@@ -152,6 +157,8 @@ async fn finish(
     if matches!(result.exit, JobExit::Timeout(_) | JobExit::OverMemory(_)) {
         out.note(&format!("covey: job {} {}", view.job, describe_exit(result.exit)));
     }
+
+    // No files were collected for `--fetch`, but the node may have kept files that the job wrote.
     if result.fetched.is_none() {
         let request = ListLeftovers { agent: None, job: Some(view.job), node: Some(result.node) };
         leftovers::mention(client, out, &request).await;
@@ -161,6 +168,8 @@ async fn finish(
         0 if file_error.is_some() => 1,
         status => status,
     };
+
+    // The program may be installed here, but not on the computer that ran the job.
     if CANNOT_RUN_EXIT_CODES.contains(&status) {
         let names = node::names(client).await?;
         let name = names.of(result.node);
@@ -176,7 +185,7 @@ fn describe_failure(view: &JobView) -> String {
     format!("job {} is {}: {reason}", view.job, task::phase(view.state))
 }
 
-/// Describes the end of a program, in words that follow the name of its job.
+/// Describes how a program ended, as the rest of a sentence that begins like "job 7".
 fn describe_exit(exit: JobExit) -> String {
     match exit {
         JobExit::Code(code) => format!("ended with exit code {code}"),
@@ -240,10 +249,13 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         }
         JobVerb::Map { verb } => map::manage(client, out, verb).await?,
         JobVerb::Wait { job } => wait(client, out, job).await?,
-        JobVerb::Fetch { job } => fetch_again(client, out, job).await?,
+        JobVerb::Fetch { job } => fetch_later(client, out, job).await?,
         JobVerb::Cancel { jobs } => {
             let response = client.request(&CancelTasks { tasks: jobs }).await?;
-            out.result(&response, || format!("cancelled {} jobs", response.tasks.len()));
+            out.result(&response, || match response.tasks.len() {
+                1 => "cancelled 1 job".to_owned(),
+                count => format!("cancelled {count} jobs"),
+            });
         }
     }
 
@@ -256,7 +268,9 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
         let view = client.request(&GetJob { job }).await?;
         if !matches!(view.state, TaskPhase::Queued | TaskPhase::Running) {
             mention_files(out, &view);
-            return finish(client, out, &view, Ok(())).await;
+            // `covey job wait` downloads nothing, so no download can have failed.
+            let fetch_result = Ok(());
+            return finish(client, out, &view, fetch_result).await;
         }
 
         let request = WaitForTasks { tasks: vec![job], wait_ms: text::millis(task::MAX_WAIT) };
@@ -264,8 +278,8 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
     }
 }
 
-/// Downloads the files of a job whose submitter has not received them.
-async fn fetch_again(client: &Client, out: &Out, job: u64) -> CliResult<()> {
+/// Downloads the files of an earlier job, for example one that ran with `--detach`.
+async fn fetch_later(client: &Client, out: &Out, job: u64) -> CliResult<()> {
     let view = client.request(&GetJob { job }).await?;
     if !has_files(&view) {
         let state = state_label(&view);
@@ -303,7 +317,7 @@ fn job_details(view: &JobView, names: &NodeNameTable) -> String {
 
 fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {
     let rows: Vec<_> = jobs.iter().map(|job| job_row(job, names)).collect();
-    table(&[">JOB", "STATE", "NODE", ">EXIT", ">TOOK", "SUBMITTED", "COMMAND"], &rows)
+    table(&[">JOB", "STATE", "COMPUTER", ">EXIT", ">TOOK", "SUBMITTED", "COMMAND"], &rows)
 }
 
 fn job_row(job: &JobView, names: &NodeNameTable) -> Vec<String> {
@@ -313,7 +327,7 @@ fn job_row(job: &JobView, names: &NodeNameTable) -> Vec<String> {
     let words = job.spec.command.iter().map(String::as_str);
     let mut command = shlex::try_join(words).unwrap_or_default();
     if job.spec.arguments.is_some() {
-        // The remaining arguments were uploaded as a file.
+        // The remaining arguments did not fit into the specification; see `files::with_command`.
         command.push_str(" …");
     }
 

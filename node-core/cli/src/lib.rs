@@ -1,4 +1,5 @@
-//! Command line: the headless node, and a client command for every action of the panel.
+//! The `covey` command line. It can run a node without a window ("headless"), and has a command for
+//! every action of the panel, Covey's graphical interface.
 //!
 //! Each command but `node` is a client: it finds the running node by `control.json` in the data
 //! folder and calls its control endpoint. Results go to standard output, as tables for people or,
@@ -50,6 +51,7 @@ mod task;
 #[cfg(test)]
 mod tests;
 mod text;
+mod time;
 mod trace;
 mod unprotected;
 mod wait;
@@ -65,8 +67,8 @@ use error::{CliError, CliResult};
 use out::Out;
 
 /// Error for `covey stop` without a name, which may mean an agent or the node.
-const NOTHING_TO_STOP: &str =
-    "name the agent: `covey stop NAME`; to stop the node: `covey node stop`";
+const NOTHING_TO_STOP: &str = "what do you want to stop? Use `covey stop NAME` for an agent, or `covey node stop` for Covey \
+     itself";
 
 /// Runs the command line of this process.
 #[must_use]
@@ -93,6 +95,7 @@ pub fn main() -> ExitCode {
     }
 }
 
+/// Parses the arguments, and adds Covey's own suggestions to clap's error if they are invalid.
 fn parse(arguments: &[OsString]) -> Result<Covey, clap::Error> {
     let mut matches = help::command().try_get_matches_from(arguments).map_err(|mut error| {
         suggestion::add_to(&mut error, arguments);
@@ -120,6 +123,7 @@ fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
 
 /// Passes a parsed command to the module that implements it.
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
+    // `--profile` and `--data` select the node that the command talks to.
     let selector = covey.place;
     match covey.verb {
         Verb::Everyday(EverydayVerb::Stop { names, .. })
@@ -169,7 +173,6 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Reservation { verb } => reservation::run(&selector.client()?, out, verb).await,
         Verb::Ledger { verb } => auction::ledger::run(&selector.client()?, out, verb).await,
         Verb::Topic { verb } => agent::message::topic(&selector.client()?, out, verb).await,
-        Verb::Primitive(verb) => coordination::run_primitive(&selector.client()?, out, verb).await,
         Verb::Api { command, arguments } => {
             node::api(&selector.client()?, out, &command, &arguments).await
         }
@@ -180,10 +183,11 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,
         Verb::Setting { verb } => setting::run(&selector.client()?, out, verb).await,
         Verb::Node(args) => node::run(&selector, out, *args).await,
-        Verb::Service { verb } => Box::pin(autostart::run(&selector, out, verb)).await,
+        Verb::Autostart { verb } => Box::pin(autostart::run(&selector, out, verb)).await,
         Verb::Completion { shell } => completion::print_script(out, shell),
-        Verb::Manual { folder } => clap_mangen::generate_to(help::command(), folder)
+        Verb::Manual { folder } => clap_mangen::generate_to(help::full_command(), folder)
             .map_err(|source| CliError::Io { what: "write the manual pages", source }),
+        Verb::Help { command, all } => help::print(&command, all),
         Verb::Version => {
             let version = env!("CARGO_PKG_VERSION");
             out.result(&serde_json::json!({ "version": version }), || format!("covey {version}"));

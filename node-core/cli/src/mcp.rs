@@ -34,17 +34,17 @@ use super::{
 const LINE_QUEUE_CAPACITY: usize = 16;
 /// Time to wait for outstanding responses after the input has ended or a write has failed.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
-/// Interval of attempts to reach a node that was lost: a restart takes a few seconds.
+/// Pause between attempts to reconnect to the node, whose restart takes a few seconds.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(1);
 /// Error of requests that were open when the node was lost.
 const NODE_LOST_MESSAGE: &str =
     "Covey ended before it answered; the request may have been executed";
 /// Error of requests while no node runs.
 const NO_NODE_MESSAGE: &str = "Covey does not run on this computer; the request was not executed";
-/// MCP lists that may have changed while no node ran.
+/// MCP lists that the assistant is told to reload after a reconnect, because they may have changed.
 const LISTS: [&str; 3] = ["tools", "prompts", "resources"];
 
-/// Session of an assistant, which outlives connections to the node.
+/// State of the conversation with an assistant, which is kept across reconnects to the node.
 #[derive(Debug, Default)]
 struct AssistantSession {
     /// Ids of requests without a response.
@@ -71,7 +71,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> Cl
     let mut socket = client.socket(&path).await?;
 
     let session = Mutex::new(AssistantSession::default());
-    let mut lines = read_lines();
+    let mut lines = spawn_line_reader();
     while forward(socket, &session, &mut lines, out).await == ForwardEnd::NodeLost {
         let responses = session.lock().fail_pending(NODE_LOST_MESSAGE);
         for response in responses {
@@ -158,6 +158,8 @@ async fn reconnect(
         }
     };
 
+    // The assistant doesn't know that the connection is new, and won't repeat its handshake. Renew
+    // its subscription for it, and make it reload the lists.
     let initialized = session.lock().initialized.clone();
     if let Some(line) = initialized {
         // If this send fails, the next message fails too and triggers another reconnect.
@@ -172,7 +174,8 @@ async fn reconnect(
 }
 
 impl AssistantSession {
-    /// Records a message of the assistant.
+    /// Tracks the request that a line from the assistant opens or cancels, and saves its
+    /// `initialized` notification.
     fn on_assistant_message(&mut self, line: &str) {
         // A malformed line needs no tracking: the node responds to it without an id.
         let Ok(McpMessage { id, method, params }) = McpMessage::read(line.as_bytes()) else {
@@ -185,26 +188,26 @@ impl AssistantSession {
             (None, Some(McpMessage::INITIALIZED)) => self.initialized = Some(line.to_owned()),
             (None, Some(McpMessage::CANCELLED)) => {
                 if let Some(id) = McpMessage::cancelled(&params) {
-                    self.close(id);
+                    self.forget_request(id);
                 }
             }
             _ => {}
         }
     }
 
-    /// Records a message of the node.
+    /// Stops tracking a request once the node has responded. A response has an id but no method.
     fn on_node_message(&mut self, message: &str) {
         let message = McpMessage::read(message.as_bytes());
         if let Ok(McpMessage { id: Some(id), method: None, .. }) = message {
-            self.close(&id);
+            self.forget_request(&id);
         }
     }
 
-    fn close(&mut self, id: &RawValue) {
+    fn forget_request(&mut self, id: &RawValue) {
         self.pending_ids.retain(|pending_id| pending_id.get() != id.get());
     }
 
-    /// Closes all open requests, and returns an error for each.
+    /// Gives up on all pending requests, and returns a JSON-RPC error response for each.
     fn fail_pending(&mut self, reason: &str) -> Vec<String> {
         self.pending_ids
             .drain(..)
@@ -215,7 +218,7 @@ impl AssistantSession {
 
 /// Reads standard input on a detached thread, so that a blocked read does not delay the exit of the
 /// process.
-fn read_lines() -> mpsc::Receiver<String> {
+fn spawn_line_reader() -> mpsc::Receiver<String> {
     let (sender, receiver) = mpsc::channel(LINE_QUEUE_CAPACITY);
     thread::spawn(move || {
         let input = io::stdin().lines().map_while(Result::ok);

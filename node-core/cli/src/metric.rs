@@ -64,7 +64,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let metrics = if metrics.is_empty() { None } else { Some(metrics) };
             let response = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
 
-            note_silent(out, &response.silent);
+            note_unanswered(out, &response.silent);
             out.result(&response, || {
                 format!("{}\n\n{}", series_table(&response), summary_table(&response.series))
             });
@@ -97,7 +97,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
 
             let request = ExportMetrics { format, subject_kind, metrics, span_s, step_s };
             let export = client.request(&request).await?;
-            note_silent(out, &export.silent);
+            note_unanswered(out, &export.silent);
             out.text(export.text.trim_end());
         }
     }
@@ -119,13 +119,14 @@ fn load_tables(computers: &[ComputerLoad]) -> String {
     let loads: Vec<_> = computers.iter().flat_map(load_rows).collect();
     let disks: Vec<_> = computers.iter().flat_map(disk_rows).collect();
 
-    let load_table = table(&["NODE", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY", "PEAK CPU"], &loads);
-    let disk_table = table(&["NODE", "DISK", ">PEAK USED"], &disks);
+    let load_table =
+        table(&["COMPUTER", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY", "PEAK CPU"], &loads);
+    let disk_table = table(&["COMPUTER", "DISK", ">PEAK USED"], &disks);
     format!("{load_table}\n\n{disk_table}")
 }
 
-/// Returns a row for a node, and one for each of its workloads. All CPU figures are shares of the
-/// whole machine.
+/// Returns a row for a whole computer, and one for each agent, job or other program on it. In all
+/// rows, 100 % CPU means the whole machine, not one core.
 fn load_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
     let cpu = series_of(computer, Metric::Cpu);
     let mean_cpu = cpu.and_then(|series| series.summary).map(|summary| summary.mean);
@@ -191,12 +192,13 @@ fn describe_peak(series: &SeriesView) -> String {
     format!("{value} at {}{scope}", text::format_time(peak.at))
 }
 
-/// Formats the figures of the whole range for each measured metric.
+/// Formats each metric's mean, total and peak over the whole period.
 fn summary_table(all_series: &[SeriesView]) -> String {
     let mut rows = Vec::new();
     for series in all_series {
         let Some(summary) = series.summary else { continue };
 
+        // The total of a rate in bytes per second is a number of bytes.
         let unit = if series.metric.unit() == MetricUnit::BytesPerSecond { " B" } else { "" };
         rows.push(vec![
             series.metric.name().to_owned(),
@@ -210,7 +212,7 @@ fn summary_table(all_series: &[SeriesView]) -> String {
 }
 
 /// Prints the number of members whose metrics are missing.
-fn note_silent(out: &Out, silent: &[NodeId]) {
+fn note_unanswered(out: &Out, silent: &[NodeId]) {
     if !silent.is_empty() {
         out.note(&format!("{} members did not answer", silent.len()));
     }
@@ -236,8 +238,8 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
-/// Formats a table of either the nodes or the agents in `rows`, depending on the subject of
-/// `metrics`. The rows are sorted by the first metric, in descending order.
+/// Formats the table of nodes if `metrics` are node metrics, and the table of agents otherwise.
+/// `rows` contains both kinds. The table is sorted by the first metric, in descending order.
 fn top_table(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> String {
     let Some(&sort_metric) = metrics.first() else { return String::new() };
     let subject_kind = sort_metric.subject_kind();
@@ -263,8 +265,11 @@ fn top_table(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> 
         .iter()
         .map(|metric| format!(">{}", metric.name().trim_start_matches("agent_").to_uppercase()))
         .collect();
-    let mut header =
-        if subject_kind == MetricSubject::Agent { vec!["AGENT", "NODE"] } else { vec!["NODE"] };
+    let mut header = if subject_kind == MetricSubject::Agent {
+        vec!["AGENT", "COMPUTER"]
+    } else {
+        vec!["COMPUTER"]
+    };
     header.extend(titles.iter().map(String::as_str));
 
     table(&header, &table_rows)
@@ -345,7 +350,7 @@ pub(super) async fn subject(
     Ok(Subject::Node(id))
 }
 
-/// Returns the span and the step of a window, in seconds.
+/// Returns the length of the requested period and the interval between its values, in seconds.
 fn window_seconds(window: &WindowArgs) -> (Option<u32>, Option<u32>) {
     (window.span.map(seconds), window.step.map(seconds))
 }

@@ -57,7 +57,8 @@ fn catalog_text(
     }
 
     let rows: Vec<_> = catalog.models.iter().map(|row| model_cells(row, reserved, names)).collect();
-    let head = ["MODEL", "STATE", "AGENT", "NODE", ">IN FLIGHT", ">TOKENS/s", ">CONTEXT", "NOTES"];
+    let head =
+        ["MODEL", "STATE", "AGENT", "COMPUTER", ">IN FLIGHT", ">TOKENS/s", ">CONTEXT", "NOTES"];
     let models = table(&head, &rows);
     if catalog.aliases.is_empty() {
         return models;
@@ -71,6 +72,7 @@ fn catalog_text(
     format!("{}\n\n{}", models.trim_end(), table(&["ALIAS", "MODELS"], &aliases))
 }
 
+/// Formats the row of one model on one server. `reserved` are the cluster's current reservations.
 fn model_cells(row: &ModelRow, reserved: &[ReservationView], names: &NodeNameTable) -> Vec<String> {
     let reservation = reservation_note(row, reserved, names);
     vec![

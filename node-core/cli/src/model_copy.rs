@@ -27,9 +27,12 @@ use super::{
 /// Interval at which the progress is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Starts a copy for each receiver, and follows the copies to their end.
+/// Starts a copy to each receiving computer and, unless detached, waits until all copies have
+/// ended.
 pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> CliResult<()> {
     let ModelCopyArgs { model, to, from, detach } = args;
+
+    // `model` is either the name of a model in the cluster, or the path of a model file here.
     let file = if from.is_none() { local_file(&model)? } else { None };
     let from = optional_member(client, from).await?;
 
@@ -50,9 +53,9 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
             (Some(path), Some(to)) => {
                 client.request_within(&CopyModelFile { path: path.clone(), to }, MAX_TIMEOUT).await
             }
-            (Some(_), None) => {
-                Err(CliError::Usage("a file needs a receiver: --to NODE".to_owned()))
-            }
+            (Some(_), None) => Err(CliError::Usage(
+                "choose the computer that gets the file, with --to NODE".to_owned(),
+            )),
             (None, to) => {
                 let request = CopyModel { model: model.clone(), from, to };
                 client.request_within(&request, MAX_TIMEOUT).await
@@ -112,7 +115,7 @@ async fn optional_member(client: &Client, name: Option<String>) -> CliResult<Opt
     }
 }
 
-/// Returns the absolute path of `argument` if that names a GGUF file of this computer.
+/// Returns the absolute path of `argument` if it names a model file (`.gguf`) on this computer.
 fn local_file(argument: &str) -> CliResult<Option<String>> {
     if !argument.to_ascii_lowercase().ends_with(".gguf") || !Path::new(argument).is_file() {
         return Ok(None);
@@ -130,14 +133,14 @@ async fn follow(
     copies: &mut [ModelCopyView],
     names: &NodeNameTable,
 ) -> CliResult<()> {
-    let mut lines = vec![String::new(); copies.len()];
+    let mut last_lines = vec![String::new(); copies.len()];
     out.note("The copy continues if you press Ctrl-C; `covey model copies` shows it.");
 
     while copies.iter().any(is_pending) {
         sleep(POLL_INTERVAL).await;
         let list = client.request(&ListModelCopies {}).await?;
 
-        for (copy, last_line) in copies.iter_mut().zip(&mut lines) {
+        for (copy, last_line) in copies.iter_mut().zip(&mut last_lines) {
             if !is_pending(copy) {
                 continue;
             }

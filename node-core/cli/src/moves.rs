@@ -23,8 +23,8 @@ use super::{
 
 /// Interval at which the state of the cluster is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// Time for which the hand-over of an agent may keep failing before the command gives up. A drain
-/// retries every two seconds.
+/// How long an agent's hand-over may keep failing before the command gives up. A drain retries
+/// every two seconds, so this allows several attempts.
 const HAND_OVER_FAILURE_TIMEOUT: Duration = Duration::from_secs(10);
 /// Time that the command waits beyond the deadline of a drain, for the stopped agents to start
 /// elsewhere.
@@ -35,11 +35,12 @@ const DRAIN_MARGIN: Duration = Duration::from_mins(2);
 struct Progress {
     agents: Vec<AgentView>,
     nodes: Vec<NodeView>,
-    /// Reasons of the hand-overs that failed since the request.
-    failures: BTreeMap<Name, String>,
-    /// Reasons why agents failed since the request, by agent and node. An agent that cannot run on
-    /// a node leaves it at once, so its state may never show the failure.
-    exits: BTreeMap<(Name, NodeId), String>,
+    /// Why each agent's hand-over to another node has failed since our request.
+    failed_hand_overs: BTreeMap<Name, String>,
+    /// Why agents have exited with a failure since our request, by agent and node. This comes from
+    /// events, because an agent that cannot run on a node leaves it at once, and polling `agents`
+    /// could miss the failure.
+    failed_exits: BTreeMap<(Name, NodeId), String>,
 }
 
 /// Outcome of one check: `Break` with the final result, or `Continue` with a description of what is
@@ -50,7 +51,8 @@ type WaitOutcome = ControlFlow<Result<(), String>, String>;
 pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliResult<()> {
     let MoveArgs { name, node, anywhere: _, force, wait } = args;
     let Some(node) = node else {
-        let text = format!("{name} runs on any eligible node");
+        // `--anywhere` only removes the agent's preferred node, so there is nothing to wait for.
+        let text = format!("{name} runs on any eligible computer");
         return client.change(out, &MoveAgent { name, to: None, force }, &text).await;
     };
 
@@ -129,8 +131,8 @@ async fn newest_position(client: &Client) -> CliResult<String> {
     Ok(client.request(&request).await?.position)
 }
 
-/// Polls the cluster until `check` breaks. Failed hand-overs are collected from the events after
-/// `position`.
+/// Polls the cluster until `check` returns `Break`, for at most `limit`. Failures are collected
+/// from the events after `position` in the event log.
 async fn poll_until(
     client: &Client,
     out: &Out,
@@ -149,10 +151,10 @@ async fn poll_until(
         for event in &page.events {
             match event.payload.base_kind() {
                 EventKind::HandOverFailed { name, reason, .. } => {
-                    progress.failures.insert(name.clone(), reason.clone());
+                    progress.failed_hand_overs.insert(name.clone(), reason.clone());
                 }
                 EventKind::AgentExited { name, reason, next: AgentPhase::Failed } => {
-                    progress.exits.insert((name.clone(), event.origin), reason.to_string());
+                    progress.failed_exits.insert((name.clone(), event.origin), reason.to_string());
                 }
                 _ => {}
             }
@@ -180,7 +182,7 @@ impl Progress {
     /// Checks if the agent `name`, or each of its replicas, has started on `to`.
     fn check_move(&self, name: &Name, to: NodeId) -> WaitOutcome {
         let Some(target) = self.nodes.iter().find(|node| node.id == to) else {
-            return ControlFlow::Break(Err("the node is no member any more".to_owned()));
+            return ControlFlow::Break(Err("the computer is no longer in the cluster".to_owned()));
         };
 
         let pending = self.agents.iter().find(|agent| {
@@ -203,7 +205,7 @@ impl Progress {
         let name = &agent.id;
         let node = &target.name;
 
-        if let Some(reason) = self.failures.get(name) {
+        if let Some(reason) = self.failed_hand_overs.get(name) {
             return Some(format!("{name} did not move to {node}: {reason}"));
         }
 
@@ -220,32 +222,32 @@ impl Progress {
             return Some(text::describe_exit(name, state, agent.last_exit.as_ref()));
         }
 
-        let reason = self.exits.get(&(name.clone(), target.id))?;
+        let reason = self.failed_exits.get(&(name.clone(), target.id))?;
         Some(format!("{name} did not move to {node}: {reason}; the preference for {node} stays"))
     }
 
     /// Returns the agents on `node` whose hand-over has failed, with the reasons.
     fn stuck_on(&self, node: NodeId) -> Vec<(&Name, &String)> {
         // Failures are known both from the state of the drain and from the events.
-        let mut failures = Vec::new();
+        let mut failed_hand_overs = Vec::new();
         if let Some(view) = self.nodes.iter().find(|view| view.id == node)
             && let Some(scheduling) = &view.scheduling
             && let Some(drain) = &scheduling.drain
         {
             for failure in &drain.failed {
-                failures.push((&failure.name, &failure.reason));
+                failed_hand_overs.push((&failure.name, &failure.reason));
             }
         }
-        for (name, reason) in &self.failures {
-            failures.push((name, reason));
+        for (name, reason) in &self.failed_hand_overs {
+            failed_hand_overs.push((name, reason));
         }
 
-        failures.retain(|&(name, _)| self.is_stuck(name, node));
-        failures
+        failed_hand_overs.retain(|&(name, _)| self.is_stuck(name, node));
+        failed_hand_overs
     }
 
-    /// Returns `true` if the agent `name` should run, but has neither reached a node other than
-    /// `node` nor is on its way to one.
+    /// Whether the agent `name` has yet to get away from `node`: it should run, but is neither on
+    /// another node nor moving to one. If it has got away, its earlier failures no longer matter.
     fn is_stuck(&self, name: &Name, node: NodeId) -> bool {
         self.agents.iter().any(|agent| {
             let is_elsewhere = agent.node.is_some_and(|host| host != node);
@@ -285,8 +287,8 @@ fn has_started(agent: &AgentView) -> bool {
 fn describe_state(agent: &AgentView) -> String {
     let name = &agent.id;
     match agent.phase {
-        None => format!("{name} has no node yet: {}", agent.waiting.join("; ")),
-        Some(AgentPhase::Running) => format!("{name} is still on its old node"),
-        Some(phase) => format!("{name} is {}", text::phase_label(phase)),
+        None => format!("{name} has no computer yet: {}", agent.waiting.join("; ")),
+        Some(AgentPhase::Running) => format!("{name} is still on its old computer"),
+        Some(phase) => text::describe_state(name, text::phase_label(phase)),
     }
 }

@@ -55,8 +55,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
             let timeout_ms = text::millis(timeout);
             let limit = timeout.saturating_add(RESPONSE_TIMEOUT);
             let holder = client.request_within(&WaitForName { name, timeout_ms }, limit).await?;
-            let names = node::names(client).await?;
-            out.result(&holder, || format!("{}  {}", names.of(holder.node), holder.node));
+            let node_names = node::names(client).await?;
+            out.result(&holder, || format!("{}  {}", node_names.of(holder.node), holder.node));
             Ok(())
         }
         NameVerb::Set { name, meta, expect } => {
@@ -68,6 +68,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: NameVerb) -> CliResult
     }
 }
 
+/// Registers `names`, each with the same metadata, and fails if any of them is refused.
 async fn register(
     client: &Client,
     out: &Out,
@@ -76,13 +77,14 @@ async fn register(
     meta: &[(String, String)],
 ) -> CliResult<()> {
     let metadata = metadata(meta);
-    let claims = names
+    let entries = names
         .iter()
         .map(|name| NameToRegister { name: name.clone(), metadata: metadata.clone() })
         .collect();
-    let reply = client.request(&Register { names: claims, holder }).await?;
+    let reply = client.request(&Register { names: entries, holder }).await?;
     out.result(&reply, || outcomes_text(&names, &reply));
 
+    // An outcome is `None` if the name was registered, and otherwise the reason for the refusal.
     let refused_count = reply.outcomes.iter().filter(|refusal| refusal.is_some()).count();
     if refused_count > 0 {
         let total = names.len();
@@ -117,21 +119,23 @@ fn outcomes_text(names: &[Name], reply: &NameOutcomes) -> String {
     lines.join("\n")
 }
 
+/// Prints the node that holds `name`. `linearizable` asks for an answer that Raft has confirmed to
+/// be current, rather than one from this node's copy.
 async fn lookup(client: &Client, out: &Out, name: Name, linearizable: bool) -> CliResult<()> {
     let holder = client.request(&Lookup { name: name.clone(), linearizable }).await?;
-    let names = node::names(client).await?;
+    let node_names = node::names(client).await?;
 
     let Some(owner) = holder else {
         if out.json {
             // Scripts get `null` as the result.
             out.result(&holder, String::new);
         }
-        return Err(CliError::Failed(format!("no node holds {name}")));
+        return Err(CliError::Failed(format!("no computer holds {name}")));
     };
 
     out.result(&holder, || {
         let token = token_suffix(owner.token);
-        format!("{}  {}{token}", names.of(owner.node), owner.node)
+        format!("{}  {}{token}", node_names.of(owner.node), owner.node)
     });
     if !out.json
         && let Some(index) = owner.index
@@ -141,7 +145,8 @@ async fn lookup(client: &Client, out: &Out, name: Name, linearizable: bool) -> C
     Ok(())
 }
 
-/// Formats the fencing token of a name from the consensus backend.
+/// Formats a name's fencing token, the growing number that tells its holder from earlier holders.
+/// Only names that are granted by consensus have one.
 fn token_suffix(token: Option<u64>) -> String {
     match token {
         Some(token) => format!("  token {token}"),
@@ -151,9 +156,9 @@ fn token_suffix(token: Option<u64>) -> String {
 
 async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
     let page = client.request(&query).await?;
-    let names = node::names_for(client, out).await?;
+    let node_names = node::names_for(client, out).await?;
     out.result(&page, || {
-        let lines: Vec<_> = page.names.iter().map(|view| line(view, &names)).collect();
+        let lines: Vec<_> = page.names.iter().map(|view| line(view, &node_names)).collect();
         if lines.is_empty() { "No matching names.".to_owned() } else { lines.join("\n") }
     });
     if out.json {
@@ -169,13 +174,13 @@ async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
     Ok(())
 }
 
-fn line(view: &NameView, names: &NodeNameTable) -> String {
+fn line(view: &NameView, node_names: &NodeNameTable) -> String {
     let token = token_suffix(view.token);
-    format!("{}  {}{token}  {}", view.id, names.of(view.node), fields(&view.metadata))
+    format!("{}  {}{token}  {}", view.id, node_names.of(view.node), metadata_text(&view.metadata))
 }
 
 /// Formats metadata on one line.
-fn fields(metadata: &Metadata) -> String {
+fn metadata_text(metadata: &Metadata) -> String {
     metadata
         .iter()
         .map(|(field, values)| format!("{field}={}", values.0.join(",")))

@@ -16,8 +16,8 @@ mod versions;
 use std::time::Duration;
 
 use covey_node::control::{
-    GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken, RevokeMember, SetHome,
-    SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
+    FreezePlacement, GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken,
+    RevokeMember, SetHome, SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_node_logic::{
     node::{FreezeView, NetworkView, NodeView, StatusView},
@@ -61,8 +61,8 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Role { node, role: new_role } => {
             set_role(&selector.client()?, out, &node, new_role).await
         }
-        NodeVerb::Retire { node, plan } => {
-            retirement::run(&selector.client()?, out, &node, plan).await
+        NodeVerb::Retire { node, dry_run } => {
+            retirement::run(&selector.client()?, out, &node, dry_run).await
         }
         NodeVerb::Revoke { node, force, lost: false } => {
             revoke(&selector.client()?, out, &node, force).await
@@ -83,15 +83,21 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Rename { name } => rename(&selector.client()?, out, name).await,
         NodeVerb::Label { labels, none: _ } => set_labels(&selector.client()?, out, labels).await,
         NodeVerb::Cordon { node } => {
-            scheduling::cordon(&selector.client()?, out, &node, true).await
+            let is_cordoned = true;
+            scheduling::cordon(&selector.client()?, out, &node, is_cordoned).await
         }
         NodeVerb::Uncordon { node } => {
-            scheduling::cordon(&selector.client()?, out, &node, false).await
+            let is_cordoned = false;
+            scheduling::cordon(&selector.client()?, out, &node, is_cordoned).await
         }
         NodeVerb::Drain(args) => moves::drain(&selector.client()?, out, args).await,
         NodeVerb::Wake { node } => wake(&selector.client()?, out, &node).await,
-        NodeVerb::Freeze => scheduling::freeze(&selector.client()?, out, true).await,
-        NodeVerb::Unfreeze => scheduling::freeze(&selector.client()?, out, false).await,
+        NodeVerb::Freeze => {
+            scheduling::freeze(&selector.client()?, out, FreezePlacement { on: true }).await
+        }
+        NodeVerb::Unfreeze => {
+            scheduling::freeze(&selector.client()?, out, FreezePlacement { on: false }).await
+        }
         NodeVerb::Logs { node, lines, search } => {
             log(&selector.client()?, out, node.as_deref(), lines, search).await
         }
@@ -100,14 +106,14 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
         NodeVerb::Store { verb } => store::run(&selector.options()?, out, &verb).await,
         NodeVerb::Stop { force } => {
             stop(&selector.client()?, out, &selector.data_folder()?, force).await?;
-            out.done("the node has stopped");
+            out.done("Covey has stopped on this computer");
             Ok(())
         }
     }
 }
 
-/// Prints the status, and fails with `CliError::UNHEALTHY` if a problem other than a notice is
-/// open.
+/// Prints the status, and fails with `CliError::UNHEALTHY` if there is a problem. Notices, the less
+/// urgent problems, don't count.
 pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
     let names = names_for(client, out).await?;
@@ -121,7 +127,7 @@ pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     if is_healthy { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
-/// Returns the lines of a problem: its sentence, the detail, and the commands of its remedies.
+/// Formats a problem: its summary, its detail, and the commands that would fix it.
 pub(super) fn problem_lines(problem: &ProblemView) -> Vec<String> {
     if problem.dismissed {
         return vec![format!("dismissed {}", problem.text)];
@@ -161,14 +167,16 @@ pub(super) fn status_text(status: &StatusView) -> String {
     }
 
     lines.extend([
-        format!("node      {name}  {}  {}, version {version}", node.short(), text::role(*role)),
+        format!("computer  {name}  {}  {}, version {version}", node.short(), text::role(*role)),
         format!("cluster   {cluster_name}  {}", cluster.short()),
-        format!("nodes     {} of {} alive", status.nodes_alive, status.nodes_known),
+        format!("computers {} of {} alive", status.nodes_alive, status.nodes_known),
         format!("agents    {} of {} running", status.agents_running, status.agents_known),
-        format!("in sync   {} of {} nodes", status.converged, status.nodes_alive),
+        format!("in sync   {} of {} computers", status.converged, status.nodes_alive),
         format!("messages  {} a second", status.messages_per_s),
     ]);
 
+    // The witness, usually the router, lets a node tell another member's failure from the failure
+    // of its own network. A single node has no use for it.
     if status.nodes_known > 1 {
         lines.push(format!("witness   {}", status.witness.description()));
     }
@@ -176,7 +184,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
         lines.push(format!("network   {name}: {}", if *home { "home" } else { "not home" }));
     }
     if status.away {
-        let remedy = "if this network is a home: `covey node home`";
+        let remedy = "if this is your home network, run `covey node home`";
         lines.push(format!("away      agents of others do not run here; {remedy}"));
     }
     if let Some(FreezeView { by, since }) = status.frozen {
@@ -193,17 +201,21 @@ pub(super) fn status_text(status: &StatusView) -> String {
     lines.join("\n")
 }
 
-/// Prints the member that `text` names; `None` selects this node.
-async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
+/// Prints the details of the member with this name or id; `None` selects this node.
+async fn show(client: &Client, out: &Out, member: Option<&str>) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let found = match text {
-        Some(text) => {
-            let id = find_node::node(text, &find_node::named(&nodes))?;
+    let found = match member {
+        Some(member) => {
+            let id = find_node::node(member, &find_node::named(&nodes))?;
             nodes.iter().find(|node| node.id == id)
         }
         None => nodes.iter().find(|node| node.this),
     };
-    let node = found.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
+    let node = found.ok_or_else(|| {
+        CliError::Failed(
+            "that computer isn't in the cluster; `covey nodes` lists your computers".to_owned(),
+        )
+    })?;
 
     out.result(node, || {
         let mut lines = vec![node_table(std::slice::from_ref(node))];
@@ -230,6 +242,7 @@ fn node_row(node: &NodeView, now: Wall) -> Vec<String> {
     } else {
         "-"
     };
+    // The ask is the node's price for one second of an agent's work.
     let price = node.ask.map(|ask| thousandths(u64::from(ask.get())));
     let round_trip = node.link.map(|link| Duration::from_micros(link.rtt_us.into()));
     let labels: Vec<_> = node.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
@@ -268,7 +281,7 @@ pub(super) fn node_table(nodes: &[NodeView]) -> String {
     )
 }
 
-/// Formats thousandths of a credit.
+/// Formats an amount in thousandths of a credit as credits: 1,500 becomes "1.500".
 pub(super) fn thousandths(amount: u64) -> String {
     format!("{}.{:03}", amount / 1_000, amount % 1_000)
 }
@@ -285,7 +298,7 @@ pub(super) async fn names_for(client: &Client, out: &Out) -> CliResult<NodeNameT
 }
 
 async fn rename(client: &Client, out: &Out, name: String) -> CliResult<()> {
-    let text = format!("renamed this node to {name}");
+    let text = format!("renamed this computer to {name}");
     client.change(out, &RenameNode { name }, &text).await
 }
 
@@ -295,10 +308,10 @@ async fn set_labels(client: &Client, out: &Out, labels: Vec<(String, String)>) -
 
 async fn set_program_policy(client: &Client, out: &Out, programs: ProgramPolicy) -> CliResult<()> {
     let text = match programs {
-        ProgramPolicy::Own => "this node does not accept agents from other computers",
-        ProgramPolicy::Cluster => "this node accepts agents from other computers",
+        ProgramPolicy::Own => "this computer does not accept agents from other computers",
+        ProgramPolicy::Cluster => "this computer accepts agents from other computers",
         ProgramPolicy::Confined => {
-            "this node accepts confined agents and containers from other computers"
+            "this computer accepts confined agents and containers from other computers"
         }
     };
     client.change(out, &SetPrograms { programs }, text).await
@@ -313,6 +326,7 @@ async fn set_portable(client: &Client, out: &Out, choice: PortableChoice) -> Cli
     client.change(out, &SetPortable { portable }, text).await
 }
 
+/// Marks or unmarks the current network as a home network, outside of which a laptop is "away".
 async fn set_home(client: &Client, out: &Out, request: SetHome) -> CliResult<()> {
     let text = if request.home { "this network is a home" } else { "this network is no home" };
     client.change(out, &request, text).await
@@ -346,16 +360,16 @@ async fn wake(client: &Client, out: &Out, member: &str) -> CliResult<()> {
     client.change(out, &WakeNode { node }, &text).await
 }
 
-/// Prints the newest log lines of the node that `text` names; `None` selects this node.
+/// Prints the newest log lines of the member with this name or id; `None` selects this node.
 async fn log(
     client: &Client,
     out: &Out,
-    text: Option<&str>,
+    member: Option<&str>,
     lines: u32,
     search: Option<String>,
 ) -> CliResult<()> {
-    let node = match text {
-        Some(text) => find_node::member(client, text).await?,
+    let node = match member {
+        Some(member) => find_node::member(client, member).await?,
         None => client.request(&GetStatus {}).await?.node,
     };
 
@@ -364,15 +378,15 @@ async fn log(
 }
 
 /// Prints where each agent of a node would run if that node were lost.
-async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
+async fn what_if(client: &Client, out: &Out, member: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find_node::node(text, &find_node::named(&nodes))?;
+    let node = find_node::node(member, &find_node::named(&nodes))?;
     let targets = client.request(&WhatIfLost { node }).await?;
     let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
 
     out.result(&targets, || {
         if targets.is_empty() {
-            return format!("{text} runs no agents");
+            return format!("{member} runs no agents");
         }
 
         let mut rows = Vec::new();
@@ -380,12 +394,12 @@ async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
             let to = text::or_dash(target.to.map(|node| names.of(node)));
             rows.push(vec![target.agent.to_string(), to, target.waiting.join("; ")]);
         }
-        table(&["AGENT", "NEW NODE", "REASON"], &rows)
+        table(&["AGENT", "NEW COMPUTER", "REASON"], &rows)
     });
     Ok(())
 }
 
-/// Executes a command by its wire name, and prints the reply.
+/// Implements `covey api`: sends any control command, such as `node.wake`, and prints the reply.
 pub(super) async fn api(
     client: &Client,
     out: &Out,

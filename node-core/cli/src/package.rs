@@ -1,6 +1,7 @@
 //! Finds the node that the Linux package `covey-headless` runs as the system user `covey`.
 //!
-//! Commands of a user without a data folder go to that node, so that `sudo covey status` works.
+//! If a user has no data folder of their own, their commands go to that node. This is what makes
+//! `sudo covey status` work.
 
 use std::{
     fs, io,
@@ -13,7 +14,8 @@ use crate::error::{CliError, CliResult};
 const HOME: &str = "/var/lib/covey";
 /// Data folder of the default profile, below a home folder.
 const DATA_FOLDER: &str = ".local/share/covey/default";
-/// Link that resolves while the package is installed and its unit is enabled.
+/// Symbolic link whose target exists while the package is installed and its systemd unit is
+/// enabled.
 const ENABLED_UNIT: &str = "/etc/systemd/system/multi-user.target.wants/covey.service";
 
 /// Returns `true` if the package runs a node on this computer.
@@ -27,11 +29,11 @@ pub(super) fn replaces(own_folder: &Path) -> bool {
     !own_folder.starts_with(HOME) && matches!(own_folder.try_exists(), Ok(false))
 }
 
-/// Returns the data folder, if this user may read it.
+/// Returns the data folder of the package's node, if this user may read it.
 pub(super) fn data_folder() -> CliResult<PathBuf> {
     let folder = Path::new(HOME).join(DATA_FOLDER);
     if fs::read_dir(&folder).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied) {
-        let text = "the node of this computer runs as the user covey: repeat the command with sudo";
+        let text = "Covey runs as the user covey on this computer: repeat the command with sudo";
         return Err(CliError::Failed(text.to_owned()));
     }
 
@@ -40,16 +42,16 @@ pub(super) fn data_folder() -> CliResult<PathBuf> {
 
 /// Returns the command that starts the node of the data folder `folder`.
 pub(super) fn start_command(folder: &Path) -> &'static str {
-    let is_of_package = folder == Path::new(HOME).join(DATA_FOLDER);
-    if is_of_package { "sudo systemctl start covey" } else { "covey node" }
+    let is_package_folder = folder == Path::new(HOME).join(DATA_FOLDER);
+    if is_package_folder { "sudo systemctl start covey" } else { "covey node" }
 }
 
-/// Returns the error for a command that would start a second node, or write to the data folder as
-/// another user.
+/// Returns the error for a command that would start a second node beside the package's, or write to
+/// the package's data folder as a user other than `covey`.
 pub(super) fn refusal() -> CliError {
     CliError::Failed(
-        "the package covey-headless runs the node of this computer: control it with systemctl, as \
-         in `sudo systemctl start covey`, and repair it as its user, with `sudo -u covey`"
+        "the package covey-headless runs Covey on this computer: control it with systemctl, as in \
+         `sudo systemctl start covey`. For repairs, put `sudo -u covey` before the command"
             .to_owned(),
     )
 }

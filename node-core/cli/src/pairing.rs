@@ -39,13 +39,14 @@ use super::{
     text, wait,
 };
 
-/// Timeout for the hello of a node that accepted a connection.
+/// How long to wait after connecting for the "hello" with which the other node introduces itself.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// Timeout for the other node's part of the pairing code, or for admission by invite.
 const CODE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Timeout for a person's answer; join requests expire after two minutes.
 const PERSON_TIMEOUT: Duration = Duration::from_secs(125);
 
+/// Lists the nodes that this node has discovered, and that it could ask to join.
 pub(super) async fn nearby(client: &Client, out: &Out) -> CliResult<()> {
     let pairing = client.request(&GetPairing {}).await?;
     out.result(&pairing.nearby, || nearby_text(&pairing));
@@ -74,9 +75,10 @@ pub(super) fn nearby_text(pairing: &PairingView) -> String {
         ]);
     }
 
-    table(&["NAME", "ID", "CLUSTER", ">NODES", "OS", "VERSION", "FOUND BY", ">SEEN"], &rows)
+    table(&["NAME", "ID", "CLUSTER", ">COMPUTERS", "OS", "VERSION", "FOUND BY", ">SEEN"], &rows)
 }
 
+/// Lists the join requests that wait for an answer, and the open invites.
 pub(super) async fn requests(client: &Client, out: &Out) -> CliResult<()> {
     let pairing = client.request(&GetPairing {}).await?;
     let reply = serde_json::json!({ "requests": pairing.requests, "invites": pairing.invites });
@@ -114,18 +116,19 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
     parts.join("\n\n")
 }
 
-/// Formats the code as both screens show it.
+/// Formats the pairing code as both screens show it: two groups of three digits, then the words.
 pub(super) fn code(digits: &str, words: &[String]) -> String {
     let (first, last) = digits.split_at_checked(3).unwrap_or((digits, ""));
     format!("{first} {last}  {}", words.join(" "))
 }
 
-/// Prints the parts of this node's state that move to another cluster, and those that are archived.
+/// Prints the *join plan*: which parts of this node's state it would take along into another
+/// cluster, and which parts would only be archived.
 async fn show_plan(client: &Client, out: &Out) -> CliResult<()> {
     client.show(out, &GetJoinPlan {}, archive::plan).await
 }
 
-/// Prints the join plan before a request, if this node would lose state.
+/// Prints the join plan as a warning, if this node would lose state by changing its cluster.
 async fn warn_of_lost_state(client: &Client, out: &Out) -> CliResult<()> {
     let plan = client.request(&GetJoinPlan {}).await?;
     if archive::has_state(&plan) {
@@ -134,8 +137,9 @@ async fn warn_of_lost_state(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
+/// Implements `covey node ask`, which sends a join request to a nearby node.
 pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<()> {
-    if args.plan {
+    if args.dry_run {
         return show_plan(client, out).await;
     }
 
@@ -146,15 +150,15 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<
     send_join_request(client, out, node, args.wait).await
 }
 
-/// Waits until a dialled node is listed as nearby, which happens once its hello arrives. A timeout
-/// is no error, because the join request that follows reports the reason.
+/// Waits until a node that we have just connected to is listed as nearby, which happens once its
+/// hello arrives. A timeout is ignored, because the join request that follows reports the reason.
 async fn wait_until_nearby(client: &Client, out: &Out, node: NodeId) -> CliResult<()> {
     let check_nearby = |pairing: &TopicTable<PairingView>| {
         let mut nearby_nodes = pairing.rows.values().flat_map(|pairing| &pairing.nearby);
         if nearby_nodes.any(|view| view.node == node) {
             ControlFlow::Break(Ok(()))
         } else {
-            ControlFlow::Continue("the other node has not responded yet".to_owned())
+            ControlFlow::Continue("the other computer has not responded yet".to_owned())
         }
     };
 
@@ -171,10 +175,13 @@ async fn send_join_request(
     node: NodeId,
     wait_for_answer: bool,
 ) -> CliResult<()> {
-    // A node that has other members does not leave them, but offers `node` the membership.
+    // If this node's cluster has other members, joining `node` would mean leaving them. The same
+    // request then works the other way round, and invites `node` to join us.
     if client.request(&GetStatus {}).await?.nodes_known > 1 {
         client.request(&RequestJoin { node }).await?;
-        out.done("offered the membership: a user there requests it, in the panel or a terminal");
+        out.done(
+            "invited the other computer; now ask to join from there, in the panel or a terminal",
+        );
         return Ok(());
     }
 
@@ -189,7 +196,8 @@ async fn send_join_request(
     let digits = digits.unwrap_or_default();
     let code = code(&digits, &words);
 
-    // Only one JSON document may be printed, and after a wait that document is the membership.
+    // With `--json`, only one document may be printed. If we wait for the answer, that document is
+    // the final membership, so the code is not printed here.
     let prints_json_later = out.json && wait_for_answer;
     if wait_for_answer && !out.json && io::stdin().is_terminal() {
         confirm_in_terminal(client, out, &name, &code).await?;
@@ -221,9 +229,11 @@ async fn wait_for_code(
             Some(Ok(request)) if request.digits.is_some() => {
                 ControlFlow::Break(Ok(Some(request.clone())))
             }
-            Some(Ok(_)) => ControlFlow::Continue("the other node has not answered yet".to_owned()),
+            Some(Ok(_)) => {
+                ControlFlow::Continue("the other computer has not answered yet".to_owned())
+            }
             Some(Err(error)) => ControlFlow::Break(Err(error)),
-            // The request was answered before this check.
+            // The node has sent its state, and our request is not in it: it was answered already.
             None if !pairing.rows.is_empty() => ControlFlow::Break(Ok(None)),
             None => ControlFlow::Continue("the join request is not sent yet".to_owned()),
         }
@@ -250,6 +260,7 @@ async fn wait_until_joined(
     host: NodeId,
     limit: Duration,
 ) -> CliResult<()> {
+    // The empty text keeps this watch from printing progress, which `wait_for_member` does.
     let check_refusal = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, host)
     {
         Some(Err(error)) => ControlFlow::Break(Err(error)),
@@ -276,7 +287,7 @@ async fn wait_for_member(
         if nodes.rows.values().any(|node| node.id == host) {
             ControlFlow::Break(Ok(()))
         } else {
-            ControlFlow::Continue("the other node has not accepted the request yet".to_owned())
+            ControlFlow::Continue("the other computer has not accepted the request yet".to_owned())
         }
     })
     .await
@@ -286,16 +297,17 @@ async fn wait_for_member(
 async fn print_membership(client: &Client, out: &Out) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
     let role = text::role(status.role);
-    out.result(&status, || format!("this node is in {} as {role}", status.cluster_name));
+    out.result(&status, || format!("this computer is in {} as {role}", status.cluster_name));
     Ok(())
 }
 
-/// Returns the state of the join request to `node`, or the reason for its failure; `None` without a
-/// request.
+/// Looks up our own join request to `node`. Returns `None` if there is no such request, `Ok` while
+/// it is pending, and `Err` if `node` has refused it or cannot be reached.
 fn join_request_state(
     pairing: &TopicTable<PairingView>,
     node: NodeId,
 ) -> Option<CliResult<&OwnRequestView>> {
+    // The pairing topic has a single row.
     let view = pairing.rows.values().next()?;
     let request = view.own_request.as_ref()?;
     if request.node != node {
@@ -315,7 +327,8 @@ fn join_request_state(
 
 pub(super) async fn leave(client: &Client, out: &Out, force: bool) -> CliResult<()> {
     warn_of_lost_state(client, out).await?;
-    // The node hands its agents over first.
+
+    // This can take long, because the node first hands its agents over to other members.
     client.request_within(&LeaveCluster { force }, crate::client::MAX_TIMEOUT).await?;
     out.done("left the cluster");
     Ok(())
@@ -336,6 +349,7 @@ pub(super) async fn accept(
     let pairing = client.request(&GetPairing {}).await?;
     let digits = digits_of(text);
 
+    // If this is the code of our own request, we are the joining node.
     if let Some(own_request) = &pairing.own_request
         && own_request.unconfirmed
         && own_request.digits.as_ref() == Some(&digits)
@@ -348,6 +362,7 @@ pub(super) async fn accept(
         return Ok(());
     }
 
+    // Otherwise we are the host.
     let request = find_request(text, &pairing.requests)?;
     let role = role_or_default(client, role).await?;
     client.request(&Accept { node: request.node, role: Some(role) }).await?;
@@ -384,12 +399,13 @@ pub(super) async fn refuse(client: &Client, out: &Out, text: &str) -> CliResult<
     client.change(out, &Refuse { node: request.node }, &confirmation).await
 }
 
-/// Resolves a join request by its code, or by the name or id prefix of its node.
+/// Fetches the pending join requests, and returns the one that `text` names.
 async fn resolve_request(client: &Client, text: &str) -> CliResult<RequestView> {
     let pairing = client.request(&GetPairing {}).await?;
     find_request(text, &pairing.requests).cloned()
 }
 
+/// Finds a join request by its six-digit code, or by the name or id prefix of the requesting node.
 pub(super) fn find_request<'a>(
     text: &str,
     requests: &'a [RequestView],
@@ -402,14 +418,17 @@ pub(super) fn find_request<'a>(
     }
 
     if requests.is_empty() {
-        return Err(CliError::Failed("there are no join requests".to_owned()));
+        return Err(CliError::Failed(
+            "there are no join requests; run `covey join ADDRESS` on the new computer first"
+                .to_owned(),
+        ));
     }
 
     let node_names: Vec<_> =
         requests.iter().map(|request| (request.node, request.name.as_str())).collect();
     let node = find_node::node(text, &node_names)?;
     requests.iter().find(|request| request.node == node).ok_or_else(|| {
-        CliError::Failed(format!("there is no join request from node {}", node.short()))
+        CliError::Failed(format!("there is no join request from computer {}", node.short()))
     })
 }
 
@@ -426,9 +445,12 @@ pub(super) async fn invite(
 
     if !out.json {
         let (count, usage) = if reusable {
-            ("any number of nodes", "on each machine: `join_key` in covey.toml, or covey join LINK")
+            (
+                "any number of computers",
+                "on each computer: `join_key` in covey.toml, or covey join LINK",
+            )
         } else {
-            ("one node", "on the other machine: covey join LINK")
+            ("one computer", "on the other computer: covey join LINK")
         };
         out.note(&format!(
             "admits {count} as {} until {}; {usage}",
@@ -452,7 +474,7 @@ pub(super) async fn uninvite(
 /// Implements `covey join`, whose target is either an invite link or the address of a member.
 pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResult<()> {
     let target = match args.target {
-        Some(target) if !args.plan => target,
+        Some(target) if !args.dry_run => target,
         _ => return show_plan(client, out).await,
     };
     if !target.trim().starts_with("covey:") {
@@ -460,9 +482,7 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
     }
 
     if args.wait {
-        return Err(CliError::Usage(
-            "--wait requires an address: an invite needs no approval".into(),
-        ));
+        return Err(CliError::Usage("leave out --wait: an invite link needs no approval".into()));
     }
     let link = target.parse::<InviteLink>().map_err(|error| CliError::Usage(error.to_string()))?;
     if client.request(&GetStatus {}).await?.cluster == link.key.cluster {

@@ -19,7 +19,8 @@ use crate::{
     text::{self, NodeNameTable},
 };
 
-/// Timeout of an answer, which the node repeats for half a minute while a leader is elected.
+/// Timeout for submitting an answer. It is long, because the node keeps retrying for half a minute
+/// if the cluster is electing a leader.
 const ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliResult<()> {
@@ -36,7 +37,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliRe
 async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     let QuestionArgs { question, options, schema, default, timeout, to, role, key } = args;
 
-    // Only the variant matters: the form is used to parse `--default`.
+    // This form only tells `parse` how to read `--default`. That depends on the variant alone, so
+    // the fields are left empty.
     let form = if schema.is_some() {
         AnswerForm::Fields { schema: String::new() }
     } else if options.is_empty() {
@@ -98,6 +100,8 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     for question in questions.iter().filter(|question| question.state == QuestionState::Open) {
         let mut texts: Vec<String> =
             question.link.iter().chain(&question.details).cloned().collect();
+
+        // A question that belongs to a session, such as a vote, comes with the others' answers.
         if let Some(session) = question.session
             && let Ok(view) = client.request(&GetSession { session }).await
         {
@@ -187,7 +191,7 @@ fn parse(form: &AnswerForm, text: &str) -> CliResult<Value> {
         },
         AnswerForm::Choice { .. } => Ok(Value::String(text.to_owned())),
         AnswerForm::Fields { .. } => serde_json::from_str(text)
-            .map_err(|error| CliError::Usage(format!("the answer is an object in JSON: {error}"))),
+            .map_err(|error| CliError::Usage(format!("the answer must be a JSON object: {error}"))),
     }
 }
 

@@ -19,7 +19,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: RegistryVerb) -> CliRe
         }
         RegistryVerb::Logout { registry } => {
             let Some(name) = login_secret(registry_host(&registry)) else {
-                return Err(CliError::Usage(format!("{registry} is no host name")));
+                return Err(CliError::Usage(format!(
+                    "{registry} isn't a host name; write it like ghcr.io"
+                )));
             };
 
             client.request(&RemoveSecret { name }).await?;

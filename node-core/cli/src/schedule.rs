@@ -69,11 +69,12 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
             && word.contains(char::is_whitespace)
         {
             out.note(
-                "the command is one word, and no shell divides it; for a line of a crontab, use \
-                 `-- sh -c LINE`",
+                "the whole command is quoted as one word; remove the quotes, or use `-- sh -c \
+                 LINE` for a crontab line",
             );
         }
 
+        // The job may run on any computer, so a script such as `./backup.sh` is uploaded with it.
         let mut paths = send;
         if let Some(program) = local_program(&command, &paths) {
             paths.push(program);
@@ -83,7 +84,7 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
         ScheduledWork::Job(JobSpec { command, send: uploaded, ..base_spec })
     } else {
         let timeout_ms = job.timeout.map(text::millis);
-        ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
+        ScheduledWork::Task(NewTaskRequest { timeout_ms, ..parse_task(cap, &command)? })
     };
 
     let zone = tz.or_else(|| env::var("TZ").ok().filter(|zone| is_zone_name(zone)));
@@ -114,14 +115,15 @@ fn local_program(command: &[String], sent: &[PathBuf]) -> Option<PathBuf> {
     if is_sent { None } else { Some(program.to_owned()) }
 }
 
-/// Returns `true` for a value of `TZ` such as `Europe/Berlin`, which is neither a file nor a rule.
+/// Whether a value of `TZ` is a zone name such as `Europe/Berlin`. The variable may also hold a
+/// path (`:/etc/localtime`) or a POSIX rule (`CET-1CEST,M3.5.0,M10.5.0/3`), which we don't pass on.
 fn is_zone_name(text: &str) -> bool {
     let is_name = text.starts_with(char::is_uppercase) && text.contains('/') && !text.contains(',');
     is_name || text == "UTC"
 }
 
-/// Returns the task for a method and its parameters.
-fn task(capabilities: Vec<String>, words: &[String]) -> CliResult<NewTaskRequest> {
+/// Builds a task from the words `METHOD [JSON]`, with defaults for all other options.
+fn parse_task(capabilities: Vec<String>, words: &[String]) -> CliResult<NewTaskRequest> {
     let (method, params) = match words {
         [method] => (method, "null"),
         [method, params] => (method, params.as_str()),

@@ -32,11 +32,11 @@ use super::{
     text::{self, NodeNameTable},
 };
 
-/// Duration of one request that waits for the end of a session; the node allows an hour.
+/// Longest wait within one request. The node allows at most an hour, so long waits are split up.
 const WAIT_STEP: Duration = Duration::from_mins(10);
 /// Exit code after Ctrl-C, as in a shell.
-const INTERRUPTED: u8 = 130;
-/// Note of a command that waits for people.
+const INTERRUPTED_EXIT_CODE: u8 = 130;
+/// Hint that is printed while a command waits for a person's answer.
 pub(super) const WAITING_NOTE: &str =
     "waiting for an answer in the window, on a paired phone, or by `covey question answer` ...";
 
@@ -59,7 +59,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
         SessionVerb::Wait { session, timeout } => {
             let request = WaitForSession { session, wait_ms: Some(text::millis(timeout)) };
             let view = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
-            return conclude(client, out, &view).await;
+            return report_outcome(client, out, &view).await;
         }
         SessionVerb::Say { session, agent, word } => {
             let agent = Some(agent);
@@ -86,7 +86,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
     Ok(())
 }
 
+/// Starts a session. Either prints its id, or waits for its result.
 async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
+    // Decide what happens if a participant fails. Spares are agents that can take its place.
     let on_failure = if args.abort {
         FailurePolicy::Abort
     } else if args.spares.is_empty() {
@@ -121,7 +123,8 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
 
     let wait = match args.wait {
         Some(wait) => wait,
-        // Without the wait, the next step of a script would run before anybody has approved it.
+        // Such a session is typically an approval or a review in a script. It waits by default,
+        // because the script's next step would otherwise run before anybody has approved it.
         None if asks_people || subject.has_document => Duration::MAX,
         None => Duration::ZERO,
     };
@@ -134,10 +137,11 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         out.note(WAITING_NOTE);
     }
     let view = wait_or_cancel(client, out, response.session, wait).await?;
-    conclude(client, out, &view).await
+    report_outcome(client, out, &view).await
 }
 
-/// Prints the answer of the majority, and on standard error the response of each model.
+/// Implements `covey ask`. Prints the answer of the majority, and each model's own response to
+/// standard error.
 pub(super) async fn ask(client: &Client, out: &Out, args: AskModelsArgs) -> CliResult<()> {
     let subject = subject::read(client, out, args.question, args.input).await?;
     if subject.text.trim().is_empty() && subject.stored.is_none() {
@@ -198,7 +202,7 @@ async fn wait_or_cancel(
         Ok(()) = ctrl_c() => {
             client.request(&CancelSession { session, reason: "interrupted".to_owned() }).await?;
             out.note(&format!("cancelled session {session}"));
-            Err(CliError::Exit(INTERRUPTED))
+            Err(CliError::Exit(INTERRUPTED_EXIT_CODE))
         }
     }
 }
@@ -209,6 +213,7 @@ fn responses_text(view: &SessionView, heading: &str, names: &NodeNameTable) -> S
     format!("{responses}\nsession {}: {}", view.row.id, view.row.summary)
 }
 
+/// Formats a row for each participant. `heading` is the title of the column with their names.
 fn response_table(view: &SessionView, heading: &str, names: &NodeNameTable) -> String {
     let missing = if view.end.is_some() { "not waited for" } else { "no answer yet" };
 
@@ -237,7 +242,8 @@ pub(super) fn briefing(view: &SessionView, names: &NodeNameTable) -> Vec<String>
         parts.push(format!("Read the whole text: covey session subject {}", view.row.id));
     }
 
-    // The judges of a panel must not learn the authors.
+    // In the protocol `panel`, judges score answers without knowing who wrote them. The table would
+    // give the authors away.
     if view.participants.len() > 1 && view.row.protocol != "panel" {
         parts.push(response_table(view, "WHO", names));
     }
@@ -245,8 +251,10 @@ pub(super) fn briefing(view: &SessionView, names: &NodeNameTable) -> Vec<String>
     parts
 }
 
-/// Prints a session after a wait, and returns an error unless a script may continue.
-async fn conclude(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
+/// Prints a session that the command has waited for. Fails unless its result counts as consent.
+async fn report_outcome(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
+    // After a vote among people, a short list of who answered what is enough. A written result
+    // (`view.text`) appears only in the full description.
     if has_people(view) && view.end.is_some() && view.text.is_none() {
         let names = node::names_for(client, out).await?;
         out.result(view, || responses_text(view, "WHO", &names));
@@ -258,7 +266,7 @@ async fn conclude(client: &Client, out: &Out, view: &SessionView) -> CliResult<(
 
 async fn show(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
-    out.result(view, || text(view, &names));
+    out.result(view, || session_details(view, &names));
     Ok(())
 }
 
@@ -283,8 +291,9 @@ fn session_row(row: &SessionRow) -> Vec<String> {
     ]
 }
 
-/// Describes a session in full: its result, tally, participants and journal.
-fn text(view: &SessionView, names: &NodeNameTable) -> String {
+/// Describes a session in full: its result, the votes or scores (its *tally*), its participants,
+/// and the log of what has happened (its *journal*).
+fn session_details(view: &SessionView, names: &NodeNameTable) -> String {
     let mut summary = headline(&view.row);
     if let Some(result) = &view.text {
         summary.push_str(&text_result_summary(view, result));
@@ -338,7 +347,7 @@ fn tally_table(view: &SessionView) -> String {
     }
 }
 
-/// Describes a written result: the text, objections, and the cost.
+/// Describes the result of a session that produces a text: that text, any objections, and the cost.
 fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
     let mut objections = String::new();
     for (agent, objection) in &result.dissent {

@@ -1,8 +1,9 @@
 //! Implements `covey setting`.
 //!
-//! The value of a setting comes from one of several *layers*: the default, the node's file, the
-//! cluster's value for all nodes or for one node, or an override in the running node. Each change
-//! of the cluster's values makes a new version. It needs a quorum, and can be queued without one.
+//! The value of a setting comes from one of several *layers*: the default, the node's settings
+//! file, the cluster's value for all nodes or for one node, or an override in the running node.
+//! Each change to the cluster's values creates a new version, and needs a Raft quorum. While there
+//! is no quorum, a change can be queued for later.
 
 use covey_cluster_logic::settings::{
     SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsChangeKind,
@@ -83,6 +84,7 @@ fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
     }
     let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
 
+    // The cluster may have settings that this version of Covey does not know.
     if !view.unknown.is_empty() {
         let mut rows = Vec::new();
         for setting in &view.unknown {
@@ -116,7 +118,8 @@ async fn get(client: &Client, out: &Out, key: &Name) -> CliResult<()> {
     Ok(())
 }
 
-/// Describes a setting, with the layers that set it on this node and then its values elsewhere.
+/// Describes a setting. The table lists the layers that apply to this node, followed by the values
+/// that are set for other nodes.
 fn setting_details(setting: &SettingView, names: &NodeNameTable) -> String {
     let headline =
         format!("{}\n{} (default {})", setting.value, setting.description, setting.default);
@@ -136,7 +139,7 @@ fn setting_details(setting: &SettingView, names: &NodeNameTable) -> String {
     if rows.is_empty() {
         return headline;
     }
-    format!("{headline}\n\n{}", table(&["FROM", "NODE", "VALUE", "BY"], &rows))
+    format!("{headline}\n\n{}", table(&["FROM", "COMPUTER", "VALUE", "BY"], &rows))
 }
 
 /// Applies `changes`, which are pairs of a key and its new value. A value of `None` unsets the key.
@@ -149,11 +152,12 @@ async fn change(
     let ChangeArgs { node: node_name, here, if_at: IfArgs { expect: expected, queue } } =
         change_args;
 
+    // `--here` overrides the value in the running node only, without involving the cluster.
     if here {
         let changes =
             changes.into_iter().map(|(key, value)| SettingOverride { key, value }).collect();
         client.request(&OverrideSettings { changes }).await?;
-        out.done("set on this node until it stops");
+        out.done("set on this computer until it stops");
         return Ok(());
     }
 
@@ -225,6 +229,7 @@ fn outcome_text(response: &SettingsChanged) -> String {
     }
 }
 
+/// Formats one version of the settings: who made it and when, and a line for each changed value.
 fn version_text(entry: &SettingsVersionView, names: &NodeNameTable) -> String {
     let origin = match entry.kind {
         SettingsChangeKind::Changed => String::new(),
@@ -254,7 +259,7 @@ fn edit_text(change: &SettingEdit, names: &NodeNameTable) -> String {
 
 fn target_text(target: SettingTarget, names: &NodeNameTable) -> String {
     match target {
-        SettingTarget::Cluster => "for all nodes".to_owned(),
+        SettingTarget::Cluster => "for all computers".to_owned(),
         SettingTarget::Node(node) => format!("for {}", names.of(node)),
     }
 }
@@ -272,7 +277,7 @@ fn layer_label(layer: SettingLayer) -> &'static str {
         SettingLayer::Default => "default",
         SettingLayer::File => "file",
         SettingLayer::Cluster => "cluster",
-        SettingLayer::Node => "node",
-        SettingLayer::Runtime => "running node",
+        SettingLayer::Node => "computer",
+        SettingLayer::Runtime => "until Covey stops",
     }
 }

@@ -2,10 +2,11 @@
 //!
 //! A specification describes everything about an agent: its program or container, ports, limits
 //! and placement. The agent may start on any computer, so the files that its command names are
-//! read here and travel within the specification.
+//! read here and embedded in the specification.
 
 pub(crate) mod container;
 pub(crate) mod folders;
+pub(crate) mod ports;
 
 use std::{
     fs, mem,
@@ -15,8 +16,8 @@ use std::{
 use covey_blobs::append_files;
 use covey_import::SERVER_START_MS;
 use covey_types::agent::{
-    AgentLimits, AgentSpec, HealthCheck, McpOptions, Port, PortProtocol, PortReach, Program,
-    ProjectService, Runtime, SpecError, SpecFile, Stdio, relative_program,
+    AgentLimits, AgentSpec, McpOptions, Program, ProjectService, Runtime, SpecError, SpecFile,
+    Stdio, relative_program,
 };
 use serde_json::Value;
 
@@ -30,11 +31,15 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     } else if let Some(builtin) = args.builtin {
         new_spec(args, Runtime::Builtin { agent: builtin })?
     } else if let Some(url) = &args.url {
+        // An endpoint is a server that runs already. One that is reached by URL has no local port.
         new_spec(args, Runtime::Endpoint { port: 0, url: Some(url.clone()) })?
     } else {
         program_spec(args)?
     };
 
+    // A program with `--folder` finds its files there. Any other program needs them sent along.
+    // Their paths are relative to the `--spec` file, or else to the current folder (the empty
+    // path).
     if let Runtime::Program(Program { command, files, folder: None, .. }) = &mut spec.runtime {
         let folder = args.spec.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
         add_command_files(folder, command, files)?;
@@ -74,7 +79,7 @@ pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
     }
 }
 
-/// Overrides the limits that `args` state, and keeps the others.
+/// Overrides the limits that are given on the command line, and keeps the others.
 fn apply_limits(limits: &mut AgentLimits, args: &StartArgs) {
     if let Some(timeout) = args.start_timeout {
         limits.start_ms = text::millis(timeout);
@@ -94,6 +99,7 @@ fn apply_limits(limits: &mut AgentLimits, args: &StartArgs) {
 fn add_data(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
     let has_volumes = args.image.is_some() && !container::data_volumes(spec).is_empty();
     if !args.data.keep_data && !has_volumes {
+        // Without a data folder, an option such as `--exclude` would be silently ignored.
         let Some(option) = args.data.stated_option() else { return Ok(()) };
         let text = format!("`--{option}` needs `--keep-data`, or a named volume (`--volume`)");
         return Err(CliError::Usage(text));
@@ -102,14 +108,14 @@ fn add_data(spec: &mut AgentSpec, args: &StartArgs) -> CliResult<()> {
     if let Some(folder) = &args.data.data_from
         && !args.data.keep_data
     {
-        container::check_seed(spec, folder)?;
+        container::check_initial_data(spec, folder)?;
     }
     spec.data = Some(args.data.folder());
     Ok(())
 }
 
-/// Moves the files of a program to the node's content store if they make the specification too
-/// large.
+/// If a program's embedded files make the specification too large, uploads them to the node
+/// instead. The specification then refers to the upload by its id, in `program.tree`.
 pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> CliResult<()> {
     let is_large = matches!(spec.check(), Err(SpecError::TooBig { .. }));
     let Runtime::Program(program) = &mut spec.runtime else { return Ok(()) };
@@ -126,17 +132,22 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
 /// Returns the specification of a program or container that `args` name.
 fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     let mut spec = new_spec(args, program_runtime(args)?)?;
+
+    // The default memory limit applies only to programs that are written for Covey's messages. For
+    // other programs it is lifted: this maximum is more than any machine has.
     if !args.messages {
         spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
     }
 
-    add_ports(&mut spec, args);
+    ports::add(&mut spec, args)?;
+
+    // Servers often load data before they answer, so they get more time to start.
     let is_server = !spec.ports.is_empty() || args.reach.mcp || args.image.is_some();
     if is_server {
         spec.limits.start_ms = SERVER_START_MS;
     }
 
-    with_clients(spec, args)
+    Ok(spec)
 }
 
 /// Returns the container of `--image`, or else the program of the command.
@@ -154,7 +165,7 @@ fn program_runtime(args: &StartArgs) -> CliResult<Runtime> {
 
     let stdio = if args.messages {
         Stdio::JsonRpc
-    } else if args.reach.mcp && args.port.is_none() {
+    } else if args.reach.mcp && args.port.is_empty() {
         Stdio::Mcp
     } else {
         Stdio::Log
@@ -162,7 +173,7 @@ fn program_runtime(args: &StartArgs) -> CliResult<Runtime> {
 
     if let Some(image) = args.image.clone() {
         if stdio == Stdio::Mcp {
-            let text = "an MCP server in a container serves HTTP: state its port with `--port`";
+            let text = "an MCP server in a container must serve HTTP; give its port with `--port`";
             return Err(CliError::Usage(text.to_owned()));
         }
         let service = ProjectService { image, command, env, ..ProjectService::default() };
@@ -183,71 +194,17 @@ fn canonical_folder(folder: &Path) -> CliResult<String> {
     }
 }
 
-/// Adds the ports of `--port` and `--tcp`.
-fn add_ports(spec: &mut AgentSpec, args: &StartArgs) {
-    if let Some(number) = args.port {
-        let path = args.health.clone();
-        let timeout_ms = args.health_timeout.map(text::millis);
-        let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
-        let protocol = if args.reach.mcp {
-            PortProtocol::Mcp
-        } else if args.reach.models {
-            PortProtocol::Openai
-        } else {
-            PortProtocol::Http
-        };
-
-        spec.add_port(Port {
-            number: fixed_number(number),
-            protocol,
-            health,
-            hosts: args.reach.host.iter().map(|host| host.to_ascii_lowercase()).collect(),
-            published: args.reach.publish,
-            ..Port::default()
-        });
-    }
-
-    if let Some(number) = args.tcp {
-        let name = "tcp".to_owned();
-        let protocol = PortProtocol::Tcp;
-        spec.add_port(Port { name, protocol, number: fixed_number(number), ..Port::default() });
-    }
-}
-
-/// Returns `None` for port 0, which leaves the choice of the number to the node.
-fn fixed_number(number: u16) -> Option<u16> {
-    if number == 0 { None } else { Some(number) }
-}
-
-/// Applies the options that concern the clients of all ports.
-fn with_clients(mut spec: AgentSpec, args: &StartArgs) -> CliResult<AgentSpec> {
-    let reach = &args.reach;
-    let options =
-        [("origin", !reach.origin.is_empty()), ("lan", reach.lan), ("affinity", reach.affinity)];
-    if spec.ports.is_empty()
-        && let Some((option, _)) = options.iter().find(|(_, is_set)| *is_set)
-    {
-        return Err(CliError::Usage(format!("`--{option}` needs `--port` or `--tcp`")));
-    }
-
-    for port in &mut spec.ports {
-        port.origins.clone_from(&reach.origin);
-        port.reach = if reach.lan { PortReach::Lan } else { PortReach::Cluster };
-        port.affinity = reach.affinity;
-    }
-
-    Ok(spec)
-}
-
 fn new_spec(args: &StartArgs, runtime: Runtime) -> CliResult<AgentSpec> {
-    let Some(name) = args.name.clone() else {
+    let Some(name) = args.name().cloned() else {
         return Err(CliError::Usage("the agent needs a name".to_owned()));
     };
     Ok(AgentSpec::new(name, runtime))
 }
 
-/// Adds the files of `folder` that the command names by relative paths. This is needed because an
-/// agent starts in a folder that contains only the files sent with its specification.
+/// Adds the files that `command` mentions to `files`, such as `app.py` in `python3 app.py`.
+///
+/// An agent starts in an empty folder, so it finds only the files that are sent with it. Relative
+/// paths are looked up in `folder`; absolute paths are left alone.
 fn add_command_files(
     folder: &Path,
     command: &mut [String],
@@ -257,13 +214,15 @@ fn add_command_files(
         let is_program = index == 0;
         let start = if is_program { 0 } else { value_start(argument) };
 
-        // A file of the agent needs a path that every system understands.
+        // The agent may run on another operating system, so a Windows path gets forward slashes.
         let (_, value) = argument.split_at(start);
-        let stated_path = Path::new(value);
-        if cfg!(windows) && !stated_path.has_root() && folder.join(stated_path).is_file() {
+        let given_path = Path::new(value);
+        if cfg!(windows) && !given_path.has_root() && folder.join(given_path).is_file() {
             *argument = argument.replace('\\', "/");
         }
 
+        // A program counts as a path only with a slash: `./run` does, while `python3` is looked up
+        // in `PATH`. Any other word may be a path, unless it is absolute.
         let (option, word) = argument.split_at(start);
         let relative_path = relative_program(word);
         let is_path = relative_path.is_some() || (!is_program && !Path::new(word).has_root());
@@ -286,18 +245,33 @@ fn add_command_files(
             return Err(CliError::Usage(text));
         }
 
-        // A path with `..` or similar cannot be kept: the file is sent under its name only, and the
-        // argument is rewritten.
+        // A path such as `../app.conf` cannot be recreated inside the agent's folder. The file is
+        // sent as `app.conf`, and the argument is rewritten to `./app.conf`.
         let needs_rename = path.split('/').any(|part| matches!(part, "" | "." | ".."));
         if needs_rename && let Some(name) = from.file_name() {
             let name = name.to_string_lossy().into_owned();
             *argument = format!("{option}./{name}");
-            files.push(read_file(&from, name)?);
+            add_once(files, read_file(&from, name)?)?;
         } else {
             files.push(read_file(&from, path)?);
         }
     }
 
+    Ok(())
+}
+
+/// Adds `file` unless it is there already. Fails if a different file has the same path.
+fn add_once(files: &mut Vec<SpecFile>, file: SpecFile) -> CliResult<()> {
+    match files.iter().find(|known| known.path == file.path) {
+        None => files.push(file),
+        Some(known) if known.contents == file.contents => {}
+        Some(_) => {
+            return Err(CliError::Usage(format!(
+                "two different files are called {}; rename one with `--file FROM=NAME`",
+                file.path
+            )));
+        }
+    }
     Ok(())
 }
 
@@ -362,7 +336,8 @@ fn file_warning(spec: &AgentSpec, file: &SpecFile) -> Option<String> {
     None
 }
 
-/// Reads a specification in which `runtime.files` may be paths relative to the specification.
+/// Reads the JSON file of `--spec`. An entry of its `runtime.files` may be a plain path, relative
+/// to that JSON file.
 fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
     let usage = |error: &dyn std::fmt::Display| {
         CliError::Usage(format!("{} is not a valid specification: {error}", path.display()))
@@ -372,7 +347,7 @@ fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
     let fields = spec.as_object_mut().ok_or_else(|| usage(&"expected an object"))?;
 
     // A name on the command line fills in a missing name, but must not contradict the file.
-    if let Some(requested_name) = &args.name {
+    if let Some(requested_name) = args.name() {
         let name = fields.entry("name").or_insert_with(|| requested_name.as_str().into());
         if name != requested_name.as_str() {
             return Err(usage(&format!("it names {name}, not \"{requested_name}\"")));
@@ -408,7 +383,10 @@ fn named_file(text: &str) -> CliResult<SpecFile> {
     };
 
     if from.is_dir() {
-        return Err(CliError::Usage(format!("the folder {} keeps its name", from.display())));
+        return Err(CliError::Usage(format!(
+            "`--file` can't rename the folder {}; leave out `=NAME`",
+            from.display()
+        )));
     }
     read_file(&from, name)
 }

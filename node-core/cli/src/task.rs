@@ -22,7 +22,7 @@ use super::{
     text::{self, NodeNameTable},
 };
 
-/// Maximum wait of one request.
+/// Longest time for which one request waits for tasks to end.
 pub(super) const MAX_WAIT: Duration = Duration::from_mins(10);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult<()> {
@@ -61,9 +61,10 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         session,
     } = args;
 
+    // The optional idempotency key makes it safe to submit again. `Some(None)` is an invalid key.
     let key = match key_text.as_deref().map(parse_key) {
         Some(Some(key)) => Some(key),
-        Some(None) => return Err(CliError::Failed("a key has 1 to 64 bytes".to_owned())),
+        Some(None) => return Err(CliError::Failed("a key must be 1 to 64 bytes long".to_owned())),
         None => None,
     };
     let request = NewTaskRequest {
@@ -113,8 +114,9 @@ async fn wait(client: &Client, out: &Out, tasks: Vec<u64>, timeout: Duration) ->
     check_done(&phases, evicted.len())
 }
 
-/// Returns an error unless all tasks are done: `TimedOut` if some are still open, otherwise
-/// `Failed`.
+/// Returns an error unless all tasks have succeeded: `TimedOut` if some are still queued or
+/// running, otherwise `Failed`. *Evicted* tasks have ended, but their results are no longer stored,
+/// so they don't count as successes.
 fn check_done(phases: &[TaskPhase], evicted_count: usize) -> CliResult<()> {
     let total = phases.len() + evicted_count;
     let done_count = phases.iter().filter(|phase| **phase == TaskPhase::Done).count();
@@ -159,7 +161,7 @@ fn task_table(tasks: &[TaskView]) -> String {
     table(&titles, &rows)
 }
 
-/// Formats the agreed or paid price beside the maximum price.
+/// Formats a task's price in credits, beside the most that its submitter is willing to pay.
 fn price_text(task: &TaskView) -> String {
     match (task.price, task.pay) {
         (_, None) => "-".to_owned(),
@@ -225,7 +227,7 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
     [
         table(&["QUEUE", "STRATEGY", ">QUEUED", ">RUNNING", ">AGENTS", "BLOCKED BY"], &queues),
         table(
-            &["AGENT", "NODE", "RUNNING", ">LATENCY", ">ASK", ">ASSIGNED", ">DONE", ">FAILED"],
+            &["AGENT", "COMPUTER", "RUNNING", ">LATENCY", ">ASK", ">ASSIGNED", ">DONE", ">FAILED"],
             &agents,
         ),
         table(&["  STRATEGY", ""], &strategies),
@@ -295,7 +297,7 @@ fn stuck_reason_text(reason: Stuck) -> &'static str {
     match reason {
         Stuck::NoSuitableAgent => "no agent offers this kind of work",
         Stuck::AllOverloaded => "all agents are at their limits",
-        Stuck::NoBids => "no bids: agents are being probed, or their nodes accept no work",
+        Stuck::NoBids => "no bids: agents are being probed, or their computers accept no work",
         Stuck::TooExpensive => "every ask exceeds the maximum price",
         Stuck::Reserved => "all suitable computers are reserved for others",
     }

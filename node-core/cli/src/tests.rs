@@ -1,6 +1,7 @@
 //! Parsing of arguments, and formatting of output.
 
 mod advice;
+mod docker;
 mod documents;
 mod endpoint;
 
@@ -90,7 +91,7 @@ fn status_begins_with_the_headline_and_the_problems() {
     let start = "problem   web keeps crashing\n          View logs: covey logs web\nnotice    web";
     let headline = "1 agent is not healthy\n1 computer is on.\n\n";
     assert!(text.starts_with(&format!("{headline}{start}")), "{text}");
-    assert!(text.contains("in sync   1 of 1 nodes"), "{text}");
+    assert!(text.contains("in sync   1 of 1 computers"), "{text}");
     assert!(text.contains("witness   the router"), "{text}");
 }
 
@@ -115,14 +116,6 @@ fn every_command_has_a_description() {
 }
 
 #[test]
-fn help_has_examples_and_lists_the_exit_codes() {
-    let help = Covey::command().render_long_help().to_string();
-
-    assert!(help.contains("covey join 192.168.1.7"), "{help}");
-    assert!(help.contains("Exit codes:"), "{help}");
-}
-
-#[test]
 fn assistant_gets_no_tools_without_a_choice() {
     for line in [
         "mcp dice files:read",
@@ -140,7 +133,7 @@ fn assistant_gets_no_tools_without_a_choice() {
 
 #[test]
 fn unique_prefix_selects_a_command() {
-    assert!(parse("sem acquire door 2").is_ok());
+    assert!(parse("coord sem acquire door 2").is_ok());
     assert_eq!(parse("st a").unwrap_err().kind(), ErrorKind::InvalidSubcommand);
 }
 
@@ -500,6 +493,8 @@ fn files_with_relative_paths_in_a_command_are_sent_along() {
     assert_eq!(files, ["src/lib.rs", "Cargo.toml"]);
     let from_parent_folder = command_and_files(&["--", "../../README.md"]);
     assert_eq!(from_parent_folder, (words(&["./README.md"]), words(&["README.md"])));
+    let (_, named_twice) = command_and_files(&["--", "cat", "../../README.md", "../../README.md"]);
+    assert_eq!(named_twice, ["README.md"]);
     let with_new_name = command_and_files(&["--file", "Cargo.toml=run", "--", "./run"]);
     assert_eq!(with_new_name, (words(&["./run"]), words(&["run"])));
 }
@@ -524,7 +519,7 @@ fn failed_start_shows_the_last_line_that_the_program_wrote() {
 
     assert_eq!(
         text(exit(3, &["reading", "disk is missing"])),
-        "a is failed: exited with code 3: \"disk is missing\"; more: `covey logs a`"
+        "a has failed: exited with code 3: \"disk is missing\"; more: `covey logs a`"
     );
     assert!(text(exit(0, &[])).contains("went into the background"));
     assert!(

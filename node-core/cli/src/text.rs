@@ -32,7 +32,7 @@ impl NodeNameTable {
         self.0.contains_key(&node)
     }
 
-    /// Renders a sentence, with names in place of its node ids.
+    /// Renders the description of an event, with names in place of its node ids.
     pub(super) fn render(&self, sentence: &Sentence) -> String {
         sentence.to_text(|node| self.of(node))
     }
@@ -68,7 +68,11 @@ pub(super) fn node_state(state: NodeState) -> &'static str {
 }
 
 pub(super) fn agent_state(agent: &AgentView) -> &'static str {
+    let is_clean = agent.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean());
+
     match agent.phase {
+        // An agent that is never restarted also has this phase after an error.
+        Some(AgentPhase::Finished) if !is_clean => "failed",
         Some(AgentPhase::Running) if agent.health == AgentHealth::Unhealthy => "unhealthy",
         Some(phase) => phase_label(phase),
         None if agent.should_run => "waiting",
@@ -148,7 +152,8 @@ pub(super) fn span(span: Duration) -> String {
 
 /// Parses a duration such as `30s`, `10m`, `2h`, `1d` or `500ms`.
 pub(super) fn parse_span(text: &str) -> Result<Duration, String> {
-    settings::parse_span(text).ok_or_else(|| "expected a span like 30s, 10m or 2h".to_owned())
+    settings::parse_span(text)
+        .ok_or_else(|| "expected a duration such as 30s, 10m or 2h".to_owned())
 }
 
 /// Returns the whole milliseconds of a span.
@@ -167,11 +172,19 @@ pub(super) fn parse_cpus(text: &str) -> Result<u32, String> {
     }
 }
 
-/// Describes the exit of an agent that should run: state, reason and last log line.
-pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentExit>) -> String {
-    let Some(exit) = last_exit else { return format!("{name} is {state}") };
+/// Joins an agent's name and the label of its state: "wiki is starting", "wiki has failed".
+pub(super) fn describe_state(name: &Name, state: &str) -> String {
+    let verb = if matches!(state, "failed" | "finished") { "has" } else { "is" };
+    format!("{name} {verb} {state}")
+}
 
-    let mut text = format!("{name} is {state}: {}", exit.reason);
+/// Explains why an agent is not running: its state, the reason for its last exit, the error from
+/// its log, and advice if there is any.
+pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentExit>) -> String {
+    let summary = describe_state(name, state);
+    let Some(exit) = last_exit else { return summary };
+
+    let mut text = format!("{summary}: {}", exit.reason);
     if let Some(line) = exit.error_line() {
         text.push_str(&format!(": {line:?}; more: `covey logs {name}`"));
     }
@@ -182,7 +195,7 @@ pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentEx
     }
 }
 
-/// Returns the remedy for an exit that a common first mistake causes.
+/// Recognizes common beginner's mistakes by the exit code and the last log lines, and gives advice.
 fn exit_advice(exit: &AgentExit) -> Option<&'static str> {
     let mentions = |part: &str| exit.tail.iter().any(|line| line.contains(part));
 

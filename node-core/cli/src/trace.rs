@@ -1,7 +1,8 @@
 //! Implements `covey trace`.
 //!
 //! A trace records the timed steps, or spans, of one request through services, agents and tasks.
-//! The node collects the spans from the members, so a trace may be incomplete if one is silent.
+//! The node collects the spans from all members, so some may be missing if a member does not
+//! answer.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -27,14 +28,15 @@ pub(super) async fn run(client: &Client, out: &Out, verb: TraceVerb) -> CliResul
     }
 }
 
-/// Shows the steps of a trace, or the events with a correlation id.
+/// Shows the trace with this `id`. If there is none, treats `id` as a correlation id, the label
+/// that applications put on related events, and shows those events.
 async fn show(client: &Client, out: &Out, id: String) -> CliResult<()> {
     if let Ok(trace) = id.parse() {
         let view = client.request(&GetTrace { trace }).await?;
         if !view.spans.is_empty() {
             let names = node::names_for(client, out).await?;
             out.result(&view, || span_tree(&view, &names));
-            note_silent(out, &view.silent, &names);
+            note_unanswered(out, &view.silent, &names);
             return Ok(());
         }
     }
@@ -50,7 +52,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         let rows: Vec<_> = list.traces.iter().map(trace_row).collect();
         table(&["TRACE", "BEGAN", ">TOOK", ">STEPS", ">ERRORS", "REQUEST"], &rows)
     });
-    note_silent(out, &list.silent, &names);
+    note_unanswered(out, &list.silent, &names);
     Ok(())
 }
 
@@ -71,6 +73,7 @@ fn span_tree(view: &TraceView, names: &NodeNameTable) -> String {
     let mut depths: BTreeMap<SpanId, usize> = BTreeMap::new();
     let mut rows = Vec::new();
 
+    // The node lists parents before their children, so a parent's depth is known when it is needed.
     for span in &view.spans {
         let parent_depth = span.parent.and_then(|parent| depths.get(&parent));
         let depth = parent_depth.map_or(0, |depth| depth + 1);
@@ -86,11 +89,11 @@ fn span_tree(view: &TraceView, names: &NodeNameTable) -> String {
         ]);
     }
 
-    table(&["STEP", "AGENT", "NODE", ">AFTER", ">TOOK", "ERROR"], &rows)
+    table(&["STEP", "AGENT", "COMPUTER", ">AFTER", ">TOOK", "ERROR"], &rows)
 }
 
 /// Warns about the members that did not answer the request for their spans.
-fn note_silent(out: &Out, silent: &[NodeId], names: &NodeNameTable) {
+fn note_unanswered(out: &Out, silent: &[NodeId], names: &NodeNameTable) {
     if !silent.is_empty() {
         let silent: Vec<_> = silent.iter().map(|node| names.of(*node)).collect();
         out.note(&format!("steps may be missing: no answer from {}", silent.join(", ")));

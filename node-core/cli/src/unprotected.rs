@@ -1,7 +1,9 @@
-//! Warns about files of agents that no snapshot includes.
+//! Warns about an agent's files that no snapshot includes.
 //!
-//! Such an *unprotected place* is, for example, an excluded path or a link. Commands that deal
-//! with an agent's data name these places, so that nobody relies on a copy that does not exist.
+//! Such files are in an *unprotected place*: a folder of the computer, an external volume, an
+//! excluded part of the data folder, or the target of a link that leads out of it. Commands that
+//! deal with an agent's data list these places, so that nobody relies on a copy that does not
+//! exist.
 
 use covey_node::control::ListAgents;
 use covey_node_logic::node::AgentView;
@@ -9,7 +11,7 @@ use covey_types::{Name, agent::UnprotectedPlace};
 
 use crate::{CliResult, client::Client, out::Out};
 
-/// Names the unprotected places of the agent `name`; `None` if it has none.
+/// Returns the warning about the unprotected places of the agent `name`; `None` if it has none.
 pub(crate) fn sentence(name: &Name, places: &[UnprotectedPlace]) -> Option<String> {
     let places = UnprotectedPlace::list(places)?;
     Some(format!(
@@ -51,9 +53,10 @@ async fn print_each(
 
     let mut lines = Vec::new();
     for AgentView { id, replica_of, unprotected, .. } in client.request(&ListAgents {}).await? {
-        let base = replica_of.as_ref().unwrap_or(&id);
-        if name.is_none_or(|name| name == base || *name == id) {
-            lines.extend(sentence(base, &unprotected));
+        // A replica is reported under the name that all replicas share.
+        let shared_name = replica_of.as_ref().unwrap_or(&id);
+        if name.is_none_or(|name| name == shared_name || *name == id) {
+            lines.extend(sentence(shared_name, &unprotected));
         }
     }
 

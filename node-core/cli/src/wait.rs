@@ -15,9 +15,11 @@ use super::{
 /// Delay before the first progress message, so that quick operations stay silent.
 pub(super) const PROGRESS_DELAY: Duration = Duration::from_secs(1);
 
-/// Calls `check` on the rows of `topic` after each frame, until it returns `Break` or `limit`
-/// expires. `Continue` carries a description of what is still awaited, which is printed as
-/// progress.
+/// Subscribes to `topic`, a live table such as the list of nodes, and calls `check` after each
+/// update, for at most `limit`.
+///
+/// `check` returns `Break` with the final result, or `Continue` with a description of what it is
+/// still waiting for. That description is printed as progress, and ends up in the timeout error.
 pub(super) async fn until<R: DeserializeOwned, T>(
     client: &Client,
     out: &Out,
@@ -35,6 +37,7 @@ pub(super) async fn until<R: DeserializeOwned, T>(
     loop {
         let frame = tokio::select! {
             frame = timeout_at(start + limit, feed.next()) => frame,
+            // Once `progress_time` has passed, this fires at once for each new description.
             () = sleep_until(progress_time), if last_message != awaited_condition => {
                 out.note(&format!("waiting: {awaited_condition} ..."));
                 last_message.clone_from(&awaited_condition);
@@ -42,9 +45,12 @@ pub(super) async fn until<R: DeserializeOwned, T>(
             }
         };
 
+        // The outer `Result` is the timeout, the inner one is the feed's, and `None` is its end.
         match frame {
             Err(_) => return Err(CliError::TimedOut(format!("timed out: {awaited_condition}"))),
-            Ok(Ok(None)) => return Err(CliError::Failed("the node stopped".to_owned())),
+            Ok(Ok(None)) => {
+                return Err(CliError::Failed("Covey stopped on this computer".to_owned()));
+            }
             Ok(Err(error)) => return Err(error),
             Ok(Ok(Some(frame))) => rows.apply(frame)?,
         }

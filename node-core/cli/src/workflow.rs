@@ -19,7 +19,7 @@ use crate::{
     text,
 };
 
-/// Time until the steps are read again, in milliseconds.
+/// How long each poll waits for the workflow to end before it returns the current steps.
 const CHECK_INTERVAL_MS: u64 = 1_000;
 
 pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliResult<()> {
@@ -49,7 +49,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
     Ok(())
 }
 
-/// Prints the steps as they end, and the workflow at its end.
+/// Waits for a workflow, and prints each step as it ends. Finally prints the whole workflow.
 async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let request = GetWorkflow { name, wait_ms: Some(CHECK_INTERVAL_MS) };
     let mut last_states = BTreeMap::new();
@@ -88,7 +88,7 @@ fn workflow_table(workflows: &[WorkflowRow]) -> String {
 }
 
 fn workflow_cells(row: &WorkflowRow) -> Vec<String> {
-    let state = if row.is_queued { "queued" } else { phase(row.state) };
+    let state = if row.is_queued { "queued" } else { phase_label(row.state) };
     vec![
         row.name.to_string(),
         state.to_owned(),
@@ -109,7 +109,7 @@ fn details(view: &WorkflowView) -> String {
 }
 
 fn step_cells(step: &StepView) -> Vec<String> {
-    // Show only the first task, because a step over a list may have a thousand.
+    // A step that runs once for each item of a list may have a thousand tasks, so show only one.
     let tasks = match step.tasks.as_slice() {
         [] => String::new(),
         [only] => only.to_string(),
@@ -119,8 +119,8 @@ fn step_cells(step: &StepView) -> Vec<String> {
     vec![step.name.clone(), step_state_text(step), step.needs.join(" "), tasks]
 }
 
-/// Formats the state of a step, with its progress if it runs over a list, and the reason of a
-/// failure.
+/// Formats a step's state, followed by its progress if it has several tasks, and by the reason if
+/// it has failed.
 fn step_state_text(step: &StepView) -> String {
     let state = match step.state {
         StepState::Waiting => "waiting",
@@ -142,7 +142,7 @@ fn step_state_text(step: &StepView) -> String {
     format!("{state}{progress}{}", reason.unwrap_or_default())
 }
 
-fn phase(phase: WorkflowPhase) -> &'static str {
+fn phase_label(phase: WorkflowPhase) -> &'static str {
     match phase {
         WorkflowPhase::Running => "running",
         WorkflowPhase::Undoing => "undoing",

@@ -750,6 +750,49 @@ fn stop_and_restart_report_their_outcome() {
 }
 
 #[test]
+fn ps_hides_only_what_has_stopped_without_a_fault() {
+    let node = Node::start("UTC");
+    node.shell(
+        "covey start running --builtin echo
+        covey start stopped -- sleep 900; covey stop stopped
+        covey start -d --name waiting --builtin echo --label room=none
+        ! covey start crashed --restart temporary -- false",
+    );
+
+    eventually("the stopped agent is hidden", || {
+        node.run_ok(&["ps", "-q"]) == "crashed\nrunning\nwaiting\n"
+    });
+    assert_eq!(node.run_ok(&["ps", "-aq"]), "crashed\nrunning\nstopped\nwaiting\n");
+}
+
+#[test]
+fn logs_are_selected_by_time_and_service_from_the_whole_log() {
+    let node = Node::start("UTC");
+    let script = "echo '[db] old'; sleep 0.5; echo '[web] [db] new'; seq 700; exec sleep 900";
+    node.run_ok(&["start", "app", "--", "sh", "-c", script]);
+    let logs = |options: &str| node.shell(&format!("covey logs app {options}"));
+    eventually("all lines are logged", || logs("").contains("  700\n"));
+    let first_new_line = logs("-t --service web");
+    let (time, _) = first_new_line.split_once(' ').unwrap();
+
+    for follow in ["", "-f --until $(($(date +%s) + 3))"] {
+        let log = logs(&format!("--since {time} {follow}"));
+        let lines: Vec<_> = log.lines().filter(|line| !line.contains("covey: ")).collect();
+        assert!(lines.len() == 701 && lines[0].ends_with("new"), "{follow}: {log}");
+    }
+    assert!(logs(&format!("--until {time} --search [db]")).ends_with("old\n"));
+    assert_eq!(logs("--since 10m --tail 3").lines().count(), 3);
+    assert_eq!(logs("--service db").lines().count(), 1);
+}
+
+#[test]
+fn empty_ledger_is_exported_with_its_header() {
+    let node = Node::start("UTC");
+
+    assert_eq!(node.shell("covey ledger export --format csv").lines().count(), 1);
+}
+
+#[test]
 fn errors_are_json_for_programs() {
     let node = Node::start("UTC");
     let empty_folder = tempfile::tempdir().unwrap();
@@ -821,6 +864,8 @@ fn manual_has_a_page_for_each_command() {
 
     let page = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
     assert!(page("covey.1").contains("Exit codes:"));
+    assert!(page("covey-start.1").contains("affinity"));
+    assert!(page("covey-coordination-lock-acquire.1").contains("fencing token"));
     assert!(page("covey-schedule-add.1").contains("Cron line"));
 }
 

@@ -9,12 +9,12 @@ use serde_json::{Map, Value};
 use crate::args::SetAgentArgs;
 
 /// Returns `spec` with the changes that the arguments name.
-pub(super) fn changed(mut spec: AgentSpec, args: &SetAgentArgs) -> Result<AgentSpec, String> {
+pub(super) fn apply_changes(mut spec: AgentSpec, args: &SetAgentArgs) -> Result<AgentSpec, String> {
     spec.replicas = args.replicas.unwrap_or(spec.replicas);
 
     if let Some(image) = &args.image {
         let Some(service) = spec.runtime.standalone_service_mut() else {
-            return Err(needs_field(&spec, "a single container"));
+            return Err(wrong_kind_message(&spec, "a single container"));
         };
         service.image.clone_from(image);
     }
@@ -36,7 +36,7 @@ fn change_command_and_env(spec: &mut AgentSpec, args: &SetAgentArgs) -> Result<(
     } else if let Some(service) = spec.runtime.standalone_service_mut() {
         (&mut service.command, &mut service.env)
     } else {
-        return Err(needs_field(spec, "a program or a single container"));
+        return Err(wrong_kind_message(spec, "a program or a single container"));
     };
 
     for name in &args.unset {
@@ -53,15 +53,16 @@ fn change_command_and_env(spec: &mut AgentSpec, args: &SetAgentArgs) -> Result<(
 }
 
 /// Returns the error message for an option that applies only to another `kind` of agent.
-fn needs_field(spec: &AgentSpec, kind: &str) -> String {
+fn wrong_kind_message(spec: &AgentSpec, kind: &str) -> String {
     let example = "runtime.services.web.image=nginx:1";
     format!("{} is not {kind}; name the field instead, as in `{example}`", spec.name)
 }
 
-/// Returns `spec` with a field set to `text`, which counts as JSON if the field accepts that.
+/// Returns `spec` with a field set to `text`. The text is tried as JSON first, and is taken as a
+/// plain string if that does not fit the field.
 fn with_field(spec: &AgentSpec, field: &str, text: &str) -> Result<AgentSpec, String> {
     if field == "name" {
-        return Err("an agent keeps its name".to_owned());
+        return Err("an agent can't be renamed".to_owned());
     }
 
     // `4` is a number for `replicas`, but a string for an environment variable.
@@ -85,8 +86,8 @@ fn with_value(spec: &AgentSpec, field: &str, value: Value) -> Result<AgentSpec, 
     let changed: AgentSpec =
         serde_json::from_value(tree).map_err(|error| format!("{field}: {error}"))?;
 
-    // The parser of a runtime skips unknown fields, because later versions may add some. A misspelt
-    // field therefore shows only by being absent after a round trip.
+    // Deserializing `runtime` ignores unknown fields, because later versions may add some. To catch
+    // a misspelt field, we serialize the result again and check that the value is still there.
     let mut round_trip = serde_json::to_value(&changed).map_err(|error| error.to_string())?;
     if !is_removal && value_at(&mut round_trip, field).is_none_or(|value| value.is_null()) {
         return Err(unknown_field);

@@ -1,4 +1,4 @@
-//! Implements `covey agent images`, and the explanation that `covey agent undo` prints first.
+//! Implements `covey agent images`.
 //!
 //! The command shows whether the registries have newer images for the containers of an agent, and
 //! sets whether Covey looks for such updates and installs them.
@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use covey_node::control::{CheckAgentImages, GetAgentImages, PullAgentImages, SetAgentUpdates};
-use covey_node_logic::node::{ImageState, ImagesView, ServiceImageView, UndoView};
+use covey_node_logic::node::{ImageState, ImagesView, ServiceImageView};
 use covey_os::clock;
 use covey_types::{
     Name,
@@ -17,7 +17,7 @@ use covey_types::{
 };
 
 use crate::{
-    CliError, CliResult,
+    CliResult,
     args::ImagesArgs,
     client::Client,
     node,
@@ -25,8 +25,9 @@ use crate::{
     text::{self, NodeNameTable},
 };
 
-/// Interval and number of the reads that wait for the result of a check, which arrives by gossip.
+/// Time between polls for the result of `--check`, which reaches our node by gossip.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Number of polls before we give up on that result.
 const MAX_POLLS: usize = 50;
 
 /// Applies the options, and prints the state of the images.
@@ -60,36 +61,6 @@ pub(super) async fn run(client: &Client, out: &Out, args: ImagesArgs) -> CliResu
     Ok(())
 }
 
-/// Returns the rollback that undoes the latest update of images, and tells people its effects.
-pub(super) async fn plan_undo(client: &Client, out: &Out, name: &Name) -> CliResult<UndoView> {
-    let view = client.request(&GetAgentImages { name: name.clone() }).await?;
-    let Some(undo) = view.undo else {
-        return Err(CliError::Failed(format!(
-            "{name} has no update of images from the last week to undo; `covey agent history \
-             {name}` lists its versions"
-        )));
-    };
-
-    let age = text::ago(clock::wall(), undo.at);
-    out.note(&format!("This undoes the update of {} from {age} ago.", undo.services.join(", ")));
-
-    if undo.with_data {
-        out.note(&format!("Everything that {name} saved since then is set aside as a conflict."));
-        let version = undo.version;
-        out.note(&format!(
-            "To keep that data, run `covey agent rollback {name} {version}` instead."
-        ));
-    }
-    if undo.undoes_edits {
-        out.note("Your other changes to its settings since then are undone too.");
-    }
-    if let Some(places) = UnprotectedPlace::list(&view.unprotected) {
-        out.note(&format!("Not restored: {places}."));
-    }
-
-    Ok(undo)
-}
-
 /// Formats the table of the images, followed by the update policy and the commands that apply now.
 fn describe(name: &Name, view: &ImagesView, names: &NodeNameTable) -> String {
     let rows: Vec<_> = view.services.iter().map(image_row).collect();
@@ -116,11 +87,18 @@ fn describe(name: &Name, view: &ImagesView, names: &NodeNameTable) -> String {
     });
 
     if view.services.iter().any(|row| row.state == ImageState::Available) {
-        lines.push(format!("Update now: covey agent pull {name}"));
+        lines.push(format!("Update now: covey pull {name}"));
     }
     if let Some(undo) = &view.undo {
         let age = text::ago(clock::wall(), undo.at);
-        lines.push(format!("Undo the update from {age} ago: covey agent undo {name}"));
+        let version = undo.version;
+        let option = if undo.with_data { " --with-data" } else { "" };
+        lines.push(format!(
+            "Undo the update from {age} ago: covey rollback {name} {version}{option}"
+        ));
+        if undo.undoes_edits {
+            lines.push("That also undoes your other changes since then.".to_owned());
+        }
     }
 
     lines.join("\n")

@@ -10,7 +10,8 @@ use covey_node_logic::node::{AgentHealth, AgentView};
 use covey_types::{Name, agent::AgentPhase};
 
 use super::{
-    START_MARGIN, check_names, check_trial, instances, is_running, lacks_readiness_check, wait_for,
+    START_MARGIN, check_names, check_stays_up, instances, is_running, lacks_readiness_check,
+    wait_for,
 };
 use crate::{
     CliResult,
@@ -37,7 +38,10 @@ impl Change {
     }
 }
 
-/// Requests a change for all agents, and then waits for each of them, for `limit` per instance.
+/// Stops or restarts the named agents, and then waits for each of them.
+///
+/// `limit` is the longest wait per instance. `None` derives it from the agent's timeouts, and zero
+/// skips the wait.
 pub(super) async fn change(
     client: &Client,
     out: &Out,
@@ -59,7 +63,8 @@ pub(super) async fn change(
 
     let mut are_all_complete = true;
     for (name, agents) in names.iter().zip(&earlier_instances) {
-        // An agent that is out of reach, or waits for a computer, could take any time.
+        // We do not wait for an agent that is out of reach or has no computer, because that could
+        // take forever. It is reported as "stopping" or "restarting" instead.
         let is_any_waiting = agents.iter().any(|agent| agent.health == AgentHealth::Waiting);
         let should_wait = limit != Some(Duration::ZERO) && !is_any_waiting;
         if should_wait {
@@ -102,7 +107,7 @@ async fn wait_for_stop(
     .await
 }
 
-/// Waits until a new instance has replaced `before`, and has passed its trial if it needs one.
+/// Waits until a new instance has replaced `before`, and checks that it does not crash at once.
 async fn wait_for_restart(
     client: &Client,
     out: &Out,
@@ -117,7 +122,7 @@ async fn wait_for_restart(
     let agent = wait_for(client, out, &before.id, Some(before), limit, has_started).await?;
 
     if lacks_readiness_check(&spec) {
-        check_trial(client, &agent).await?;
+        check_stays_up(client, &agent).await?;
     }
     Ok(())
 }

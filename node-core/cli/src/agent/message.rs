@@ -33,6 +33,7 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
     let CallArgs { name, method, params, timeout, session, key, notice, later, trace } = args;
 
     let traceparent = match trace {
+        // `--trace` with a value continues that trace.
         Some(Some(parent)) => Some(parent),
         // `--trace` without a value starts a new trace.
         Some(None) => Some(new_trace()?),
@@ -42,6 +43,7 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
         out.note(&format!("trace: covey trace show {}", context.trace));
     }
 
+    // Wait longer than the call may take, so that the node can report the call's own timeout.
     let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + RESPONSE_TIMEOUT;
     let timeout_ms = timeout.map(text::millis);
     let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
@@ -51,7 +53,7 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
         let result = client.request_within(&NotifyAgent(call), limit).await?;
         let duration = text::span(Duration::from_micros(result.duration_us));
         out.result(&result, || {
-            format!("delivered to {name} on node {} in {duration}", result.node.short())
+            format!("delivered to {name} on computer {} in {duration}", result.node.short())
         });
         return Ok(());
     }
@@ -111,7 +113,7 @@ fn print_response(out: &Out, response: &CallAnswer) {
 
     out.text(&format!("{:#}", response.value));
     let duration = text::span(Duration::from_micros(response.duration_us));
-    out.note(&format!("node {} answered in {duration}", response.node.short()));
+    out.note(&format!("computer {} answered in {duration}", response.node.short()));
 }
 
 /// Sends one message to many agents, and prints the outcome for each of them.
@@ -148,7 +150,7 @@ fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
     let rows: Vec<_> = outcomes.iter().map(|outcome| outcome_row(outcome, names)).collect();
     let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
     let summary = format!("{} of {} answered", outcomes.len() - failed, outcomes.len());
-    format!("{}\n{summary}", table(&["AGENT", "NODE", ">TOOK", "ANSWER"], &rows))
+    format!("{}\n{summary}", table(&["AGENT", "COMPUTER", ">TOOK", "ANSWER"], &rows))
 }
 
 fn outcome_row(outcome: &TargetOutcome, names: &NodeNameTable) -> Vec<String> {
@@ -219,7 +221,7 @@ async fn subscribers(client: &Client, out: &Out, topic: &Name) -> CliResult<()> 
                 rows.push(vec![agent.to_string(), names.of(member.node)]);
             }
         }
-        table(&["AGENT", "NODE"], &rows)
+        table(&["AGENT", "COMPUTER"], &rows)
     });
     Ok(())
 }

@@ -4,6 +4,9 @@ use covey_types::agent::{Project, ProjectService, Runtime, ServiceNetwork};
 
 use crate::out::table;
 
+/// Placeholder for the prefix of container and network names, which compose stacks do not use.
+const NO_PREFIX: &str = "";
+
 /// Returns one row for each service; `None` for an agent that is not a compose stack.
 pub(super) fn network_table(runtime: &Runtime) -> Option<String> {
     let Runtime::Project(project @ Project { compose_name: Some(_), .. }) = runtime else {
@@ -14,7 +17,7 @@ pub(super) fn network_table(runtime: &Runtime) -> Option<String> {
     for (name, service) in &project.services {
         let bindings: Vec<String> = service.bindings.iter().map(ToString::to_string).collect();
         let ports = if bindings.is_empty() { "-".to_owned() } else { bindings.join(", ") };
-        rows.push(vec![project.container_name("", name), networks(project, service), ports]);
+        rows.push(vec![project.container_name(NO_PREFIX, name), networks(project, service), ports]);
     }
 
     Some(table(&["CONTAINER", "NETWORKS", "PORTS"], &rows))
@@ -26,7 +29,7 @@ fn networks(project: &Project, service: &ProjectService) -> String {
         ServiceNetwork::Project => service
             .endpoints()
             .into_iter()
-            .map(|(key, _)| project.network_name("", key))
+            .map(|(key, _)| project.network_name(NO_PREFIX, key))
             .collect::<Vec<_>>()
             .join(", "),
         ServiceNetwork::Bridge => "bridge".to_owned(),

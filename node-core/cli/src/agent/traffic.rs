@@ -41,10 +41,10 @@ fn format_figures(traffic: AgentTraffic) -> Vec<String> {
     texts
 }
 
-/// Returns a sentence with all figures; `None` for an agent that is not a service.
+/// Returns a sentence with all figures; `None` if the agent's traffic is not measured.
 pub(super) fn line(agent: &AgentView) -> Option<String> {
     let traffic = agent.traffic?;
-    let scope = if traffic.is_partial { ", without direct clients of its ports" } else { "" };
+    let scope = partial_remark(traffic);
     Some(format!("Traffic of {}{scope}: {}.", agent.id, format_figures(traffic).join(", ")))
 }
 
@@ -56,7 +56,13 @@ pub(super) fn total_line(replicas: &[AgentView]) -> Option<String> {
 
     let service = replicas.first()?.replica_of.as_ref()?;
     let total = replicas.iter().filter_map(|replica| replica.traffic).reduce(add)?;
-    Some(format!("Traffic of {service} in total: {}.", format_figures(total).join(", ")))
+    let scope = partial_remark(total);
+    Some(format!("Traffic of {service} in total{scope}: {}.", format_figures(total).join(", ")))
+}
+
+/// Returns a remark that direct clients are not counted; empty if the figures are complete.
+fn partial_remark(traffic: AgentTraffic) -> &'static str {
+    if traffic.is_partial { ", without direct clients of its ports" } else { "" }
 }
 
 fn add(first: AgentTraffic, second: AgentTraffic) -> AgentTraffic {

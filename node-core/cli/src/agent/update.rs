@@ -1,4 +1,4 @@
-//! Implements `covey agent set`, `history`, `rollback`, `pull` and `undo`.
+//! Implements `covey agent set`, `covey history` and `covey pull`.
 //!
 //! Each change creates a new version of the agent's specification. Every instance of that version
 //! goes through a *trial*: it must start and survive its first seconds, or else the previous
@@ -6,9 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use covey_node::control::{
-    GetAgentHistory, GetAgentSpec, PullAgentImages, RollBackAgent, UpdateAgent,
-};
+use covey_node::control::{GetAgentHistory, GetAgentSpec, PullAgentImages, UpdateAgent};
 use covey_node_logic::node::{AgentView, SpecVersionState, SpecVersionView};
 use covey_os::clock;
 use covey_types::{
@@ -16,86 +14,76 @@ use covey_types::{
     agent::{AgentPhase, difference::FieldChange},
 };
 
-use super::{fields, images, instances, is_running};
+use super::{fields, images, instances, is_running, rollback};
 use crate::{
     CliError, CliResult,
-    args::{StartArgs, UpdateTarget, UpdateVerb},
+    args::{ImagesArgs, SetAgentArgs, StartArgs, UpdateTarget, UpdateVerb},
     away,
-    client::{Client, MAX_TIMEOUT, RESPONSE_TIMEOUT},
+    client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
     text::{self, NodeNameTable},
-    unprotected,
 };
 
-/// Interval at which the state of an update is read; small against the trial of an instance.
+/// Interval at which the state of an update is polled. It is much shorter than a trial.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Requests an update, and reports its changes and its outcome.
+/// Executes a command about the versions of an agent.
 pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResult<()> {
-    let is_rollback = matches!(verb, UpdateVerb::Rollback { .. } | UpdateVerb::Undo { .. });
-    let end_state = if is_rollback { "back at the earlier version" } else { "updated" };
-
-    let (target, changes) = match verb {
-        UpdateVerb::History { name } => return history(client, out, name).await,
-        UpdateVerb::Set(args) => {
-            let name = args.target.name.clone();
-            away::confirm(client, out, &name).await?;
-
-            let spec = client.request(&GetAgentSpec { name }).await?;
-            let spec = fields::changed(spec, &args).map_err(CliError::Failed)?;
-            (args.target, client.request(&UpdateAgent { spec }).await?)
+    match verb {
+        UpdateVerb::History { name } => history(client, out, name).await,
+        UpdateVerb::Rollback(args) => rollback::run(client, out, &args).await,
+        UpdateVerb::Pull { target, dry_run: true, .. } => {
+            // A dry run is the same as `covey agent images --check`.
+            let name = target.name;
+            let args =
+                ImagesArgs { name, check: true, updates: None, without_rollback: Vec::new() };
+            images::run(client, out, args).await
         }
-        UpdateVerb::Rollback { target, number, with_data } => {
-            away::confirm(client, out, &target.name).await?;
-            unprotected::print(client, out, Some(&target.name)).await?;
-
-            let request = RollBackAgent {
-                name: target.name.clone(),
-                version: number,
-                with_data: Some(with_data),
-            };
-            let changes = client.request_within(&request, MAX_TIMEOUT).await?;
-
-            if with_data {
-                let name = &target.name;
-                out.note(&format!(
-                    "restored the data of {name} from before the update; any later changes are \
-                     kept as a conflict: see `covey data ls`"
-                ));
-            }
-            (target, changes)
+        UpdateVerb::Pull { target, services, dry_run: false } => {
+            pull(client, out, &target, services).await
         }
-        UpdateVerb::Images(args) => return images::run(client, out, args).await,
-        UpdateVerb::Undo { target, yes } => {
-            let name = target.name.clone();
-            away::confirm(client, out, &name).await?;
-
-            let undo = images::plan_undo(client, out, &name).await?;
-            if !yes && !out.confirm("Undo this update?") {
-                return Err(CliError::Failed("nothing was changed; --yes confirms".to_owned()));
-            }
-
-            let request = RollBackAgent {
-                name,
-                version: Some(undo.version),
-                with_data: Some(undo.with_data),
-            };
-            (target, client.request_within(&request, MAX_TIMEOUT).await?)
-        }
-        UpdateVerb::Pull { target, services } => {
-            out.note(&format!("pulling the images of {} ...", target.name));
-            let request = PullAgentImages { name: target.name.clone(), services };
-            let limit = PullAgentImages::TIMEOUT + RESPONSE_TIMEOUT;
-            (target, client.request_within(&request, limit).await?)
-        }
-    };
-
-    report(client, out, &target, &changes, end_state).await
+    }
 }
 
-/// Prints the changes of an update, and its outcome.
-async fn report(
+/// Changes single fields of a specification.
+pub(super) async fn set(client: &Client, out: &Out, args: &SetAgentArgs) -> CliResult<()> {
+    let name = args.target.name.clone();
+    away::confirm(client, out, &name).await?;
+
+    let spec = client.request(&GetAgentSpec { name }).await?;
+    let spec = fields::apply_changes(spec, args).map_err(CliError::Failed)?;
+    let changes = client.request(&UpdateAgent { spec }).await?;
+
+    report(client, out, &args.target, &changes, "updated").await
+}
+
+async fn pull(
+    client: &Client,
+    out: &Out,
+    target: &UpdateTarget,
+    services: Option<Vec<String>>,
+) -> CliResult<()> {
+    let name = &target.name;
+    if instances(client, name).await?.is_empty() {
+        // The user may have given an image name, out of habit from `docker pull`.
+        return Err(CliError::Failed(format!(
+            "there is no agent {name}; `covey pull` takes a name from `covey ls`. To download and \
+             run a new image, use `covey start NAME --image {name}`"
+        )));
+    }
+
+    out.note(&format!("pulling the images of {name} ..."));
+    let request = PullAgentImages { name: name.clone(), services };
+    let limit = PullAgentImages::TIMEOUT + RESPONSE_TIMEOUT;
+    let changes = client.request_within(&request, limit).await?;
+
+    report(client, out, target, &changes, "updated").await
+}
+
+/// Prints the changes of an update, and waits for its outcome unless the user declined to wait.
+/// `end_state` completes the success message "NAME is …".
+pub(super) async fn report(
     client: &Client,
     out: &Out,
     target: &UpdateTarget,
@@ -113,7 +101,7 @@ async fn report(
     } else if wait.is_some_and(|wait| wait.is_zero()) {
         format!("updating {name}")
     } else {
-        wait_for_end(client, out, name, *wait).await?;
+        wait_for_update(client, out, name, *wait).await?;
         format!("{name} is {end_state}")
     };
 
@@ -135,7 +123,8 @@ pub(super) async fn version_to_replace(
     Some(version.number)
 }
 
-/// Prints the changes since `old_version`, and waits for the end of the update.
+/// Prints the changes since `old_version`, and waits for the end of the update. Does nothing for a
+/// new agent, which has no old version.
 pub(super) async fn follow(
     client: &Client,
     out: &Out,
@@ -152,10 +141,11 @@ pub(super) async fn follow(
         version.changes.iter().for_each(|change| out.note(&change.to_string()));
     }
 
-    wait_for_end(client, out, name, limit).await
+    wait_for_update(client, out, name, limit).await
 }
 
-/// Returns `true` if an instance from before a start cannot be the result of that start.
+/// Returns `true` if `covey start` must wait for a new instance, because the existing one is not
+/// running, or has to move to the requested node `pin`.
 pub(super) fn needs_new_instance(agent: &AgentView, pin: Option<NodeId>) -> bool {
     let has_to_move = pin.is_some() && agent.pin != pin && agent.node != pin;
     !is_running(agent) || has_to_move
@@ -168,7 +158,7 @@ async fn latest(client: &Client, name: &Name) -> CliResult<SpecVersionView> {
 }
 
 /// Waits until the latest update of an agent has ended; fails if the update does.
-async fn wait_for_end(
+async fn wait_for_update(
     client: &Client,
     out: &Out,
     name: &Name,
@@ -182,7 +172,8 @@ async fn wait_for_end(
             SpecVersionState::Updating { pending } => pending,
             SpecVersionState::Failed { instance, reason } => {
                 return Err(CliError::Failed(format!(
-                    "the update of {instance} failed: {reason}\nthe previous version is in effect again"
+                    "the update of {instance} failed: {reason}\nCovey went back to the previous \
+                     version"
                 )));
             }
             SpecVersionState::Current | SpecVersionState::Abandoned | SpecVersionState::Earlier => {
@@ -190,7 +181,7 @@ async fn wait_for_end(
             }
         };
 
-        // The first instance that has not passed its trial stands for the whole update.
+        // Report progress for the first instance that has not passed its trial yet.
         let agents = instances(client, name).await?;
         let next = agents.iter().find(|agent| pending.contains(&agent.id));
         let progress = match next {
@@ -198,10 +189,10 @@ async fn wait_for_end(
                 return Err(CliError::Failed(format!("{} was stopped", agent.id)));
             }
             Some(agent) if agent.node.is_none() && !agent.waiting.is_empty() => {
-                format!("{} has no node yet: {}", agent.id, agent.waiting.join("; "))
+                format!("{} has no computer yet: {}", agent.id, agent.waiting.join("; "))
             }
-            Some(agent) => format!("the new version of {} is on trial", agent.id),
-            None => format!("the new version of {name} is on trial"),
+            Some(agent) => format!("the new version of {} is being checked", agent.id),
+            None => format!("the new version of {name} is being checked"),
         };
 
         if limit.is_some_and(|limit| start.elapsed() >= limit) {
@@ -231,7 +222,7 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
 fn version_text(version: &SpecVersionView, names: &NodeNameTable) -> String {
     let state = match &version.state {
         SpecVersionState::Current => ", in effect".to_owned(),
-        SpecVersionState::Updating { .. } => ", on trial".to_owned(),
+        SpecVersionState::Updating { .. } => ", being checked".to_owned(),
         SpecVersionState::Failed { reason, .. } => format!(", failed: {reason}"),
         SpecVersionState::Abandoned => ", abandoned".to_owned(),
         SpecVersionState::Earlier => String::new(),

@@ -3,6 +3,7 @@
 mod data;
 mod message;
 mod place;
+mod start_help;
 mod update;
 
 use std::{path::PathBuf, time::Duration};
@@ -10,8 +11,8 @@ use std::{path::PathBuf, time::Duration};
 use clap::{Arg, ArgGroup, Args, Subcommand};
 use covey_node::rpc::AsyncHandle;
 use covey_types::{
-    Name,
-    agent::{Builtin, RestartPolicy},
+    Name, Wall,
+    agent::{Builtin, PortBinding, RestartPolicy},
     secret::SecretName,
 };
 
@@ -20,12 +21,15 @@ use super::{
     confinement::ConfinementArgs,
     pair,
 };
-use crate::text::{parse_cpus, parse_span};
+use crate::{
+    text::{parse_cpus, parse_span},
+    time::parse_time,
+};
 use data::DataArgs;
 use place::PlaceArgs;
 
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
-pub(crate) use update::{ImagesArgs, SetAgentArgs, UpdateTarget, UpdateVerb};
+pub(crate) use update::{ImagesArgs, RollbackArgs, SetAgentArgs, UpdateTarget, UpdateVerb};
 
 /// Group of the arguments of `covey start` that state what to run.
 const RUNTIME: &str = "runtime";
@@ -34,9 +38,9 @@ const RUNTIME_ARGUMENTS: [&str; 5] = ["command", "image", "spec", "builtin", "ur
 /// Verbs for agents that also work without the noun: `covey ls` is `covey agent ls`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum EverydayVerb {
-    /// Start an agent and wait until it runs
+    /// Start a container or a program, and keep it running
     Start(Box<StartArgs>),
-    /// Stop agents, and keep their specifications
+    /// Stop agents until you start them again
     Stop {
         /// Names of the agents
         #[arg(value_name = "AGENT")]
@@ -44,11 +48,15 @@ pub(crate) enum EverydayVerb {
         /// Stop only this service of a stack
         #[arg(long, value_name = "NAME")]
         service: Option<String>,
-        /// Time to wait until the agents have stopped; 0s: do not wait; default: their timeouts
-        #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "service")]
+        /// How long to wait until they have stopped (0s: don't wait). Default: based on their stop
+        /// timeouts
+        #[arg(long, value_name = "DURATION", value_parser = parse_span, conflicts_with = "service")]
         wait: Option<Duration>,
     },
-    /// Restart agents, without the state that they exported
+    /// Restart agents
+    ///
+    /// Volumes and data folders are kept. In-memory state is dropped, even if the program exported
+    /// it.
     Restart {
         /// Names of the agents
         #[arg(value_name = "AGENT", required = true)]
@@ -56,53 +64,68 @@ pub(crate) enum EverydayVerb {
         /// Restart only this service of a stack
         #[arg(long, value_name = "NAME")]
         service: Option<String>,
-        /// Time to wait until the agents run again; 0s: do not wait; default: their timeouts
-        #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "service")]
+        /// How long to wait until they run again (0s: don't wait). Default: based on their timeouts
+        #[arg(long, value_name = "DURATION", value_parser = parse_span, conflicts_with = "service")]
         wait: Option<Duration>,
     },
-    /// Stop agents, and delete their specifications
+    /// Stop agents, and remove them from the cluster
     #[command(aliases = ["remove", "delete"])]
     Rm {
         /// Names of the agents
         #[arg(value_name = "AGENT", required = true)]
         names: Vec<Name>,
-        /// Go on although data would be lost or stranded
+        /// Continue even if data would be lost or become unreachable
         #[arg(long)]
         force: bool,
     },
     /// List all agents, and the computers that run them
-    #[command(visible_alias = "ps", alias = "list")]
-    Ls,
-    /// Show an agent: its state, command, addresses, lease and data
+    #[command(alias = "list")]
+    Ls {
+        /// Print only the names
+        #[arg(long, short)]
+        quiet: bool,
+    },
+    /// List the agents that run, or that should run and don't
+    Ps {
+        /// Also list agents that you stopped, or that finished without an error
+        #[arg(long, short)]
+        all: bool,
+        /// Print only the names
+        #[arg(long, short)]
+        quiet: bool,
+    },
+    #[command(flatten)]
+    Update(UpdateVerb),
+    /// Show an agent's state, command, addresses and data
     #[command(aliases = ["inspect", "describe"])]
     Show {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Name,
     },
-    /// Print the log of an agent, from every computer that ran it
+    /// Print an agent's log, from every computer that ran it
     #[command(alias = "log")]
     Logs(LogsArgs),
-    /// Move an agent to a computer, and wait until it runs there
+    /// Move an agent to another computer
     #[command(alias = "mv")]
     Move(MoveArgs),
-    /// Open the address of an agent in the browser; without a name, the panel
+    /// Open the panel, or an agent's web page, in your browser
     Open {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Option<Name>,
     },
-    /// Show how long agents were up, or the outages of one
+    /// Show your agents' uptime and outages
     #[command(alias = "availability", alias = "outages")]
     Uptime {
-        /// Name of the agent; without one, a line for every agent
+        /// Agent whose outages you want to see. Default: a summary of all agents
         #[arg(value_name = "AGENT")]
         name: Option<Name>,
         /// How far back to look for outages, such as 24h or 7d
-        #[arg(long, value_name = "SPAN", default_value = "30d", value_parser = parse_span)]
+        #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = parse_span)]
         since: Duration,
     },
-    /// Print the address of an agent with a port, the same on every computer
+    /// Print an agent's addresses
     Url {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
@@ -114,21 +137,23 @@ pub(crate) enum EverydayVerb {
 pub(crate) enum AgentVerb {
     #[command(flatten)]
     Everyday(EverydayVerb),
-    #[command(flatten)]
-    Update(UpdateVerb),
+    /// Change an agent's settings, and wait until the new version runs
+    Set(Box<SetAgentArgs>),
+    /// List an agent's images and their updates, or turn on automatic updates
+    Images(ImagesArgs),
     /// Send an agent a message and print its response
     Call(CallArgs),
-    /// Send one message to many agents at once and print each outcome; exit code 1 if any failed
+    /// Send one message to many agents. Exits with 1 if any call fails
     Broadcast(BroadcastArgs),
-    /// Print the response to a call made with `--later`; exit code 4 if there is none yet
+    /// Print the response to a call made with `--later`. Exits with 4 if there is none yet
     Result {
         /// Handle that `covey agent call --later` printed
         handle: AsyncHandle,
-        /// Time to wait for the response, at most ten minutes
-        #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
+        /// How long to wait for the response, up to ten minutes
+        #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = parse_span)]
         wait: Duration,
     },
-    /// Explain the placement of an agent
+    /// Explain why an agent runs where it does, or why it is waiting
     Why {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
@@ -136,10 +161,10 @@ pub(crate) enum AgentVerb {
     },
     /// List the tools of MCP servers
     Tools {
-        /// Name of the agent; default: all
+        /// Name of the agent. Default: all
         #[arg(value_name = "AGENT")]
         name: Option<Name>,
-        /// Words of the name or the description
+        /// Only tools with these words in their name or description
         #[arg(long, value_name = "WORDS")]
         search: Option<String>,
     },
@@ -148,102 +173,104 @@ pub(crate) enum AgentVerb {
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new(RUNTIME).args(RUNTIME_ARGUMENTS).multiple(true))]
 #[command(group = ArgGroup::new("kept").args(["keep_data", "volume"]).multiple(true))]
-#[command(mut_args = require_runtime)]
-#[command(
-    after_help = "With a name alone, a stopped agent runs again, with the state that it exported.
-
-Examples:
-  covey start site --port 8000 --folder . -- python3 -m http.server 8000 --bind 127.0.0.1
-  covey start app --port 0 -- node server.js      the program listens on $PORT
-  covey start greeter --messages -- python3 greeter.py
-  covey start notes --image nginx:1 --port 80 --volume notes:/usr/share/nginx/html
-  covey start journal --keep-data -- python3 journal.py
-  covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
-  covey start issues --mcp --url https://mcp.example.com/mcp --approve 'delete_*'
-  covey start adder --builtin counter
-  covey start sorter --spec sorter.json --on kitchen"
-)]
+#[command(mut_args = require_runtime, mut_args = start_help::arrange)]
+#[command(after_help = start_help::SHORT_ENDING, after_long_help = start_help::LONG_ENDING)]
 pub(crate) struct StartArgs {
-    /// Name of the agent; optional if the specification has one
-    #[arg(required_unless_present = "spec", value_name = "AGENT")]
-    pub(crate) name: Option<Name>,
+    /// Name for the agent. A name alone starts a stopped agent again
+    #[arg(required_unless_present_any = ["spec", "name_option"], value_name = "AGENT")]
+    name: Option<Name>,
+    /// Name for the agent, written as for `docker run`
+    #[arg(long = "name", value_name = "NAME", conflicts_with = "name")]
+    name_option: Option<Name>,
     /// Start only this service of a running stack
     #[arg(long, value_name = "NAME", conflicts_with_all = [RUNTIME, "wait"])]
     pub(crate) service: Option<String>,
-    /// Agent that is built into Covey
+    /// Run one of Covey's sample agents
     #[arg(long, value_parser = choice::<Builtin>(BUILTINS), group = "what")]
     pub(crate) builtin: Option<Builtin>,
-    /// Specification as JSON; its files may be paths relative to it
+    /// Read the agent's settings from a JSON file. File paths in it are relative to that file
     #[arg(long, value_name = "FILE", group = "what")]
     pub(crate) spec: Option<PathBuf>,
-    /// Address of a hosted API for language models, such as `https://api.example.com/v1`, or with
-    /// `--mcp` of a remote MCP server; `--secret` names its key
+    /// Share a hosted model API, such as `https://api.example.com/v1`, or a remote MCP server (add
+    /// `--mcp`). Pass its key with `--secret`
     #[arg(long, group = "what", conflicts_with_all = ["image", "file", "env", "folder", "port", "tcp", "messages", "memory", "start_timeout", "stop_timeout"])]
     pub(crate) url: Option<String>,
-    /// Program and arguments; files named by relative paths are sent with the agent
+    /// Program to run, with its arguments
+    ///
+    /// Files that you give by relative paths are copied to the computer that runs the program. With
+    /// `--image`, this replaces the image's command.
     #[arg(last = true, value_name = "PROGRAM", group = "what")]
     pub(crate) command: Vec<String>,
-    /// Image of a container, run by Podman or Docker; PROGRAM then replaces the arguments of the
-    /// image
+    /// Run this image with Docker or Podman
     #[arg(long, conflicts_with_all = ["builtin", "spec", "file", "folder", "messages"])]
     pub(crate) image: Option<String>,
-    /// Volume of the container: `NAME:/PATH` has snapshots and follows the agent to other computers;
-    /// `/FOLDER:/PATH` mounts a folder of the computer; `:ro` at the end makes it read-only
+    /// Mount a volume or folder: `NAME:/PATH`, `./DIR:/PATH`
+    ///
+    /// A named volume gets snapshots, and moves with the container to other computers. A folder (a
+    /// bind mount) stays on its computer, without snapshots. Add `:ro` to make either read-only.
     #[arg(long, short, requires = "image")]
     pub(crate) volume: Vec<String>,
-    /// Volume that already exists in Docker or Podman; it stays on its computer, without snapshots
+    /// Mount a volume that already exists in Docker or Podman. It stays on its computer, without
+    /// snapshots
     #[arg(long, value_name = "NAME:/PATH", requires = "image")]
     pub(crate) external_volume: Vec<String>,
-    /// File or folder to send with the agent into its folder; `FROM=NAME` renames a file
+    /// Copy a file or folder into the program's working folder. `FROM=NAME` renames a file
     #[arg(long, value_name = "PATH", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) file: Vec<String>,
-    /// Environment variable of the program
+    /// Set an environment variable
     #[arg(long, short, value_name = "K=V", value_parser = pair, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) env: Vec<(String, String)>,
-    /// Secret that the program gets as an environment variable; set by `covey secret set`
+    /// Pass a secret from `covey secret set` as an environment variable
     #[arg(long, value_name = "NAME", conflicts_with = "builtin")]
     pub(crate) secret: Vec<SecretName>,
-    /// Working folder of the program, which must exist on its node; default: a folder of its own
+    /// Run the program in this folder, which must exist on the computer that runs it. Default: a
+    /// new folder
     #[arg(long, value_name = "DIR", conflicts_with_all = ["builtin", "spec", "file"])]
     pub(crate) folder: Option<PathBuf>,
-    /// Port on which the program serves HTTP; 0: a free one, which the program gets as PORT
-    #[arg(long, short, value_name = "PORT", conflicts_with_all = ["builtin", "spec"])]
-    pub(crate) port: Option<u16>,
-    /// Port on which the program accepts TCP connections, the same on every computer; 0: Covey
-    /// chooses the number, which the program gets as `PORT_TCP`
+    /// Its web port (80), or a port to publish (8081:80)
+    ///
+    /// A number alone is the port on which it serves HTTP. With 0, Covey picks a free port and sets
+    /// the variable PORT.
+    ///
+    /// For a container, you can publish ports as in Docker: `8081:80`, `127.0.0.1:8081:80` or
+    /// `53:53/udp`. Without an address, everybody on your network can use the port.
+    #[arg(long, short, value_parser = parse_port, conflicts_with_all = ["builtin", "spec"])]
+    pub(crate) port: Vec<PortArg>,
+    /// Its TCP port, which you can then use on every computer. With 0, Covey picks a port and sets
+    /// the variable `PORT_TCP`
     #[arg(long, value_name = "PORT", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) tcp: Option<u16>,
-    /// Path that answers with a status below 400 while the program is healthy
+    /// URL path for the health check, such as `/health`. Any status below 400 is healthy
     #[arg(long, value_name = "PATH", requires = "port")]
     pub(crate) health: Option<String>,
-    /// Time for the response at that path; default: 5s. A server that handles one request at a time
-    /// needs the time of its longest request
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "health")]
+    /// How long the health check may take. If the server handles one request at a time, allow for
+    /// its slowest request. Default: 5s
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "health")]
     pub(crate) health_timeout: Option<Duration>,
     #[command(flatten)]
     pub(crate) reach: ReachArgs,
-    /// The program accepts messages: JSON-RPC 2.0 on its standard input and output, one per line
+    /// Let the program receive calls, as JSON-RPC 2.0 lines on its standard input and output
     #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) messages: bool,
-    /// Memory limit in MiB; default: 512 with `--messages`, otherwise unlimited
+    /// Memory limit in MiB. Default: 512 with `--messages`, otherwise unlimited
     #[arg(long, value_name = "MIB", conflicts_with = "builtin")]
     pub(crate) memory: Option<u32>,
-    /// Number of CPUs to which the agent is throttled, such as 0.5; default: unlimited
+    /// CPU limit, such as 0.5 for half a core. Default: unlimited
     #[arg(long = "cpus", value_name = "NUMBER", value_parser = parse_cpus)]
     pub(crate) cpu_percent: Option<u32>,
-    /// Capability of the agent
+    /// Kind of work that the agent offers, so that tasks and sessions can find it
     #[arg(long, value_name = "CAPABILITY")]
     pub(crate) cap: Vec<String>,
-    /// Preferred node: the agent runs there while that node is up
+    /// Run it on this computer, whenever that is online
     #[arg(long, value_name = "NODE")]
     pub(crate) on: Option<String>,
-    /// Label that the node must have
+    /// Run only on computers with this label and value
     #[arg(long, value_name = "K=V", value_parser = pair)]
     pub(crate) label: Vec<(String, String)>,
-    /// Supported operating system: linux, macos, windows
+    /// Run only on this operating system: linux, macos or windows
     #[arg(long)]
     pub(crate) os: Vec<String>,
-    /// Supported architecture: `x86_64`, aarch64
+    /// Run only on this kind of processor: `x86_64` or `aarch64`
     #[arg(long)]
     pub(crate) arch: Vec<String>,
     #[command(flatten)]
@@ -252,30 +279,44 @@ pub(crate) struct StartArgs {
     pub(crate) confinement: ConfinementArgs,
     #[command(flatten)]
     pub(crate) place: PlaceArgs,
-    /// Restart policy
+    /// When to restart the agent after it exits
     #[arg(long, value_parser = choice::<RestartPolicy>(RESTARTS))]
     pub(crate) restart: Option<RestartPolicy>,
-    /// Maximum time until the program listens on its port, or answers `initialize`; default: 60s
-    /// with `--port`, `--tcp`, `--mcp` or `--image`, otherwise 10s
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
+    /// How long the program may take to open its port or to answer `initialize`. Default: 60s with
+    /// `--port`, `--tcp`, `--mcp` or `--image`, otherwise 10s
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, conflicts_with = "builtin")]
     pub(crate) start_timeout: Option<Duration>,
-    /// Time for the program to end after the request to stop, before it is killed; default: 30s, or
-    /// 5s for the classes exclusive and majority-only, whose takeover waits for this time
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "builtin")]
+    /// How long the program may take to exit before Covey kills it. Default: 30s, or 5s with
+    /// `--class exclusive` and `majority-only`, because their failover waits this long
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, conflicts_with = "builtin")]
     pub(crate) stop_timeout: Option<Duration>,
-    /// Update an existing agent of this name; its previous version returns if the new one fails
+    /// Update the agent if it exists already
+    ///
+    /// If the new version fails to start, Covey goes back to the old one.
     #[arg(long)]
     pub(crate) replace: bool,
-    /// For exclusive agents: time to wait for a majority of the voters if none is reachable
-    #[arg(long, value_name = "SPAN", default_value = "0s", value_parser = parse_span)]
+    /// With `--class exclusive`: how long to wait if too few computers are online
+    #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = parse_span)]
     pub(crate) wait_for_quorum: Duration,
-    /// Time to wait until the agent runs; 0s: do not wait; default: start timeout plus 20s, one
-    /// second per further replica, and the stop timeout of a replaced agent
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
-    pub(crate) wait: Option<Duration>,
+    /// How long to wait until the agent runs (0s: don't wait). Default: a little longer than its
+    /// timeouts
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
+    wait: Option<Duration>,
+    /// Return at once, like `--wait 0s`. The agent runs in the background either way
+    #[arg(long, short, conflicts_with_all = ["wait", "service"])]
+    detach: bool,
 }
 
 impl StartArgs {
+    pub(crate) fn name(&self) -> Option<&Name> {
+        self.name.as_ref().or(self.name_option.as_ref())
+    }
+
+    /// Returns the longest time to wait until the agent runs; `None` for the default.
+    pub(crate) fn wait(&self) -> Option<Duration> {
+        if self.detach { Some(Duration::ZERO) } else { self.wait }
+    }
+
     /// Returns the name if the arguments specify nothing to run, and thus refer to an existing
     /// agent.
     pub(crate) fn existing_agent(&self) -> Option<&Name> {
@@ -285,50 +326,81 @@ impl StartArgs {
             || self.builtin.is_some()
             || self.url.is_some();
 
-        if is_new { None } else { self.name.as_ref() }
+        if is_new { None } else { self.name() }
     }
+}
+
+/// Value of `--port`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum PortArg {
+    /// Port on which the agent serves HTTP, as in `--port 80`.
+    Http(u16),
+    /// Port in the notation of Docker, as in `-p 8081:80`.
+    Published(PortBinding),
+}
+
+fn parse_port(text: &str) -> Result<PortArg, String> {
+    match text.parse() {
+        Ok(number) => Ok(PortArg::Http(number)),
+        Err(_) => covey_import::parse_binding(text).map(PortArg::Published),
+    }
+}
+
+/// Parses the value of `--publish`, which users of Docker know as the long form of `-p`.
+fn parse_published_number(text: &str) -> Result<u16, &'static str> {
+    text.parse().map_err(|_| "expected one port number; for a pair of ports, use `-p 8081:80`")
+}
+
+/// Parses a number of lines, or `all`.
+fn parse_line_count(text: &str) -> Result<usize, &'static str> {
+    if text == "all" {
+        return Ok(usize::MAX);
+    }
+    text.parse().map_err(|_| "expected a number, or `all`")
 }
 
 /// Makes an option require an argument that specifies what to run. Without one, `covey start`
 /// resumes an existing agent, and would ignore the option.
 fn require_runtime(argument: Arg) -> Arg {
     let id = argument.get_id().as_str();
-    let stands_alone = ["name", "wait", "service"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);
+    let stands_alone =
+        ["name", "wait", "detach", "service"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);
     if stands_alone { argument } else { argument.requires(RUNTIME) }
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ReachArgs {
-    /// Open the ports to all devices on your network, such as phones: `--port` at
-    /// `http://NAME.local:4703`, `--tcp` at its number
+    /// Let every device on your network connect. The web port is then at `http://NAME.local:4703`,
+    /// and a TCP port keeps its number
     #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) lan: bool,
-    /// Further host name of the service, such as `photos.home.arpa` or `*.example.org`
+    /// Also answer to this host name, such as `photos.home.arpa` or `*.example.org`
     #[arg(long, value_name = "NAME", requires = "port")]
     pub(crate) host: Vec<String>,
-    /// Also serve `--port` without its name, at `localhost:NUMBER` on every computer; with `--lan`,
-    /// also at the addresses of the computers
-    #[arg(long, value_name = "NUMBER", requires = "port")]
+    /// Also serve the web port at `localhost:NUMBER` on every computer. With `--lan`, other devices
+    /// can use this port too
+    #[arg(long, value_name = "NUMBER", requires = "port", value_parser = parse_published_number)]
     pub(crate) publish: Option<u16>,
-    /// Send all requests of a client to the same replica, as socket.io and Gradio need
+    /// Send each client to the same replica (sticky sessions), as socket.io and Gradio need
     #[arg(long, conflicts_with_all = ["builtin", "spec"])]
     pub(crate) affinity: bool,
-    /// The port serves language models in the API of OpenAI, as llama.cpp and vLLM do; every
-    /// computer then has them at `http://localhost:4702/v1`
+    /// Share the models of an OpenAI-compatible server, such as llama.cpp or vLLM. Every computer
+    /// then offers them at `http://localhost:4702/v1`
     #[arg(long, requires = "port")]
     pub(crate) models: bool,
-    /// The program is an MCP server: on its standard input and output, with `--port` at the path
-    /// `/mcp`, or at `--url`; `--image` needs `--port`
+    /// Share an MCP server. Covey talks to it on standard input and output, at `/mcp` on its
+    /// `--port`, or at its `--url`. A container needs `--port`
     #[arg(long, conflicts_with_all = ["builtin", "spec", "messages", "models"])]
     pub(crate) mcp: bool,
-    /// Tool whose calls wait for the approval of a person; `*` at the end stands for any text
+    /// Ask a person before each call to this tool. The name may end in `*`
     #[arg(long, value_name = "TOOL", requires = "mcp")]
     pub(crate) approve: Vec<String>,
-    /// Header in which a remote MCP server gets the secret; default: `Authorization: Bearer SECRET`
+    /// HTTP header that carries the secret to a remote MCP server. Default: `Authorization: Bearer
+    /// SECRET`
     #[arg(long, value_name = "NAME", requires = "mcp")]
     pub(crate) header: Option<String>,
-    /// Further page that may use the ports from a browser: the name of an agent, or an origin such
-    /// as `http://localhost:3000`
+    /// Allow browser requests from another site: an agent's name, or an origin such as
+    /// `http://localhost:3000`
     #[arg(long, value_name = "PAGE", conflicts_with_all = ["builtin", "spec"])]
     pub(crate) origin: Vec<String>,
 }
@@ -338,17 +410,26 @@ pub(crate) struct LogsArgs {
     /// Name of the agent
     #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
-    /// Number of lines, at most 1,000
-    #[arg(long, short = 'n', visible_alias = "tail", default_value_t = 50)]
-    pub(crate) lines: u32,
-    /// Follow the log
+    /// Print only the last lines: a number, or `all`. Default: 50, or all with `--since`
+    #[arg(long, short = 'n', visible_alias = "tail", value_parser = parse_line_count)]
+    pub(crate) lines: Option<usize>,
+    /// Start at this time: `10m` or `1h30m` ago, or `2026-01-31T08:00` (local time. Add Z for UTC)
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    pub(crate) since: Option<Wall>,
+    /// Stop at this time, written as for `--since`
+    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    pub(crate) until: Option<Wall>,
+    /// Show each line's time to the millisecond, instead of to the second
+    #[arg(long, short)]
+    pub(crate) timestamps: bool,
+    /// Keep printing new lines
     #[arg(long, short)]
     pub(crate) follow: bool,
     /// Print only lines that contain this text, regardless of case
     #[arg(long, value_name = "TEXT")]
     pub(crate) search: Option<String>,
     /// Print only the lines of this service of a stack
-    #[arg(long, value_name = "NAME", conflicts_with = "search")]
+    #[arg(long, value_name = "NAME")]
     pub(crate) service: Option<String>,
 }
 
@@ -357,16 +438,16 @@ pub(crate) struct MoveArgs {
     /// Name of the agent
     #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
-    /// Name, id or id prefix of the node
+    /// The computer's name or id
     #[arg(required_unless_present = "anywhere")]
     pub(crate) node: Option<String>,
-    /// Let the placement strategy choose the node
+    /// Let Covey choose the computer
     #[arg(long, conflicts_with_all = ["node", "force", "wait"])]
     pub(crate) anywhere: bool,
-    /// Try although the agent's snapshots fail, or it waits for its data
+    /// Try even if the agent's snapshots are failing, or it is waiting for its data
     #[arg(long)]
     pub(crate) force: bool,
-    /// Time to wait until the agent runs there; 0s: do not wait
-    #[arg(long, value_name = "SPAN", default_value = "10m", value_parser = parse_span)]
+    /// How long to wait until the agent runs there (0s: don't wait)
+    #[arg(long, value_name = "DURATION", default_value = "10m", value_parser = parse_span)]
     pub(crate) wait: Duration,
 }

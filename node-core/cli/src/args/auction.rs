@@ -12,40 +12,40 @@ use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AuctionVerb {
-    /// Open an auction with this node's user as the seller
+    /// Open an auction, with you as the seller
     Create(CreateArgs),
-    /// Place an open bid (english)
+    /// Place a bid in an English auction
     Bid {
         /// Number of the auction
         auction: u64,
         /// Bid in credits
         #[arg(value_parser = credits)]
         amount: Credits,
-        /// Agent of this node that bids with its own credits
+        /// Agent on this computer that bids with its own credits
         #[arg(long, value_name = "AGENT")]
         agent: Option<Name>,
     },
-    /// Accept the current price (dutch)
+    /// Buy at the current price in a Dutch auction
     Accept {
         /// Number of the auction
         auction: u64,
         /// Maximum price in credits
         #[arg(long, value_name = "CREDITS", value_parser = credits)]
         max: Credits,
-        /// Agent of this node that buys with its own credits
+        /// Agent on this computer that buys with its own credits
         #[arg(long, value_name = "AGENT")]
         agent: Option<Name>,
     },
-    /// Place a sealed bid, which this node reveals in time (`first_price`, `vickrey`)
+    /// Place a sealed bid, which Covey reveals in time (`first_price`, `vickrey`)
     ///
-    /// Only this node knows the amount until the bids are revealed.
+    /// Only this computer knows the amount until the bids are revealed.
     Seal {
         /// Number of the auction
         auction: u64,
         /// Bid in credits
         #[arg(value_parser = credits)]
         amount: Credits,
-        /// Reveal the bid yourself: prints the nonce for `reveal`
+        /// Reveal the bid yourself later. Prints the nonce that you need for `reveal`
         #[arg(long)]
         by_hand: bool,
     },
@@ -59,12 +59,12 @@ pub(crate) enum AuctionVerb {
         /// Nonce that `seal --by-hand` printed
         nonce: String,
     },
-    /// Close an auction of this node's user before its end
+    /// Close your auction early
     Close {
         /// Number of the auction
         auction: u64,
     },
-    /// Cancel an auction; releases all held credits
+    /// Cancel an auction, and give the bidders their credits back
     Cancel {
         /// Number of the auction
         auction: u64,
@@ -91,12 +91,12 @@ pub(crate) enum AuctionVerb {
 pub(crate) struct CreateArgs {
     /// Kind of auction, from `covey auction kinds`
     pub(crate) kind: String,
-    /// Description of the lot
+    /// What you are selling
     pub(crate) lot: String,
-    /// Duration of the auction
-    #[arg(long = "for", value_name = "SPAN", value_parser = parse_span)]
+    /// How long the auction runs
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_span)]
     pub(crate) duration: Duration,
-    /// Option of the kind, as `name=number`
+    /// Set an option from `covey auction kinds`, as `name=number`
     #[arg(long, value_name = "OPTION", value_parser = option)]
     pub(crate) set: Vec<(String, u64)>,
     /// Only agents with this capability may bid
@@ -105,7 +105,7 @@ pub(crate) struct CreateArgs {
     /// Only these accounts may bid
     #[arg(long, value_name = "ACCOUNT")]
     pub(crate) bidder: Vec<AccountArg>,
-    /// Have every node solicit bids from its eligible agents
+    /// Ask all agents that may bid for their bids
     #[arg(long)]
     pub(crate) solicit: bool,
 }
@@ -115,11 +115,11 @@ pub(crate) enum LedgerVerb {
     /// List all accounts and balances
     #[command(aliases = ["ls", "list"])]
     Accounts,
-    /// Show the postings of an account
+    /// Show an account's transactions
     Statement {
-        /// `owner/NODE`, `agent/NAME`, `fees`, `escrow` or `issue`; default: this node's user
+        /// `owner/NODE`, `agent/NAME`, `fees`, `escrow` or `issue`. Default: your account
         account: Option<AccountArg>,
-        /// Number of postings, newest first
+        /// Number of transactions, newest first
         #[arg(long, default_value_t = 100)]
         limit: u32,
     },
@@ -137,16 +137,16 @@ pub(crate) enum LedgerVerb {
     Allow {
         /// Account to credit
         to: AccountArg,
-        /// Credits of each payment; 0 ends the allowance
+        /// Credits per payment. 0 stops the allowance
         #[arg(value_parser = credits)]
         amount: Credits,
         /// Interval between two payments
-        #[arg(long, value_name = "SPAN", value_parser = parse_span, default_value = "7d")]
+        #[arg(long, value_name = "DURATION", value_parser = parse_span, default_value = "7d")]
         every: Duration,
     },
     /// List the allowances and their next payments
     Allowances,
-    /// Transfer credits of this node's user to another account
+    /// Send some of your credits to another account
     Transfer {
         /// Account to credit
         to: AccountArg,
@@ -154,37 +154,37 @@ pub(crate) enum LedgerVerb {
         #[arg(value_parser = credits)]
         amount: Credits,
     },
-    /// Hold credits of this node's user for another account
+    /// Set some of your credits aside for another account
     Hold {
-        /// Account that may capture the hold
+        /// Account that may collect the credits
         to: AccountArg,
         /// Amount in credits
         #[arg(value_parser = credits)]
         amount: Credits,
-        /// Duration of the hold; the remainder is then returned
-        #[arg(long = "for", value_name = "SPAN", value_parser = parse_span)]
+        /// How long to hold the credits. After that, you get the rest back
+        #[arg(long = "for", value_name = "DURATION", value_parser = parse_span)]
         span: Duration,
     },
-    /// Capture a hold for this node's user; the remainder is returned
+    /// Collect credits that are held for you. The rest goes back
     Capture {
         /// Number of the hold
         hold: u64,
-        /// Amount in credits; default: all
+        /// Amount in credits. Default: all
         #[arg(value_parser = credits)]
         amount: Option<Credits>,
     },
-    /// Release a hold for this node's user
+    /// Give back credits that are held for you
     Release {
         /// Number of the hold
         hold: u64,
     },
     /// List held credits and their expiry
     Holds,
-    /// Recompute every balance and report faults
+    /// Recalculate every balance, and report errors
     Audit,
-    /// Export every retained posting with its cause
+    /// Export all stored transactions
     Export {
-        /// Output format; default: `csv`, or `ndjson` with `--json`
+        /// Output format. Default: `csv`, or `ndjson` with `--json`
         #[arg(long, value_enum)]
         format: Option<LedgerFormat>,
     },
@@ -192,7 +192,7 @@ pub(crate) enum LedgerVerb {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LedgerFormat {
-    /// One row per posting
+    /// One row per transaction
     Csv,
     /// One JSON object per line
     Ndjson,

@@ -1,22 +1,22 @@
-//! Arguments of `covey service`.
+//! Arguments of `covey autostart`.
 
 use clap::Subcommand;
 
-pub(super) const SERVICE_HELP: &str = "\
-The node runs as your user: by systemd on Linux, by launchd on macOS, and from your login on Windows.
-`covey node stop` stops it. Web services and containers are agents: see `covey ls`.";
+pub(super) const AUTOSTART_HELP: &str = "\
+Covey runs as your user. It is started by systemd on Linux, by launchd on macOS, and when you log \
+in on Windows. To stop it, run `covey node stop`.";
 
 #[derive(Clone, Copy, Debug, Subcommand)]
-pub(crate) enum ServiceVerb {
-    /// Start the node in the background, now and with the computer
+pub(crate) enum AutostartVerb {
+    /// Start Covey in the background, now and whenever the computer starts
     Install,
-    /// Start the installed service after `covey node stop`
+    /// Start Covey in the background again, after `covey node stop`
     Start,
-    /// Show whether the service is installed and the node runs; the exit code is 5 unless both hold
+    /// Check that autostart is installed and Covey is running. Exits with 5 if not
     Status,
-    /// Stop the node and remove the service; the data folder stays
+    /// Stop Covey, and turn autostart off. Your data is kept
     Uninstall {
-        /// Go on although data would be lost or stranded
+        /// Continue even if data would be lost or become unreachable
         #[arg(long)]
         force: bool,
     },

@@ -23,10 +23,10 @@ where
 }
 
 pub(crate) const ROLES: Choices = &[
-    ("observer", "Sees computers, agents and events; changes and hosts nothing"),
-    ("worker", "Hosts agents and calls them"),
+    ("observer", "Sees computers, agents and events; can't change or run anything"),
+    ("worker", "Runs agents and calls them"),
     ("operator", "Starts, stops and moves agents"),
-    ("admin", "Admits and revokes members"),
+    ("admin", "Adds and removes computers"),
 ];
 
 pub(crate) const MCP_ACCESS: Choices = &[
@@ -40,9 +40,9 @@ pub(crate) const MCP_ADVISERS: Choices = &[
 ];
 
 pub(crate) const PROGRAMS: Choices = &[
-    ("own", "Programs that this node's own user started"),
+    ("own", "Programs that you started on this computer"),
     ("cluster", "Programs that any operator or admin of the cluster started"),
-    ("confined", "Own programs; of others only confined ones and containers, without local paths"),
+    ("confined", "Yours, and others' containers and sandboxed programs that use no local paths"),
 ];
 
 pub(crate) const BUILTINS: Choices = &[
@@ -54,25 +54,25 @@ pub(crate) const BUILTINS: Choices = &[
 ];
 
 pub(crate) const RESTARTS: Choices = &[
-    ("permanent", "Restart after every exit"),
-    ("transient", "Restart after every exit that is not clean"),
+    ("permanent", "Restart after every exit, like Docker's unless-stopped"),
+    ("transient", "Restart after a failure, like Docker's on-failure"),
     ("temporary", "Never restart"),
 ];
 
 pub(crate) const PLACEMENTS: Choices = &[
-    ("rendezvous", "By rendezvous hashing over name and node weight, independent of other agents"),
-    ("pinned", "Only on the node given with `--on`"),
-    ("least-loaded", "On the node with the most idle processor time"),
-    ("spread", "On the node with the fewest agents relative to its weight"),
-    ("random", "On a random node"),
-    ("auction", "On the node with the lowest ask for a second of work"),
+    ("rendezvous", "By a hash of the agent's name, so that the choice rarely changes"),
+    ("pinned", "Only on the computer given with `--on`"),
+    ("least-loaded", "On the computer with the most idle processor time"),
+    ("spread", "On the computer with the fewest agents relative to its weight"),
+    ("random", "On a random computer"),
+    ("auction", "On the computer with the lowest price for a second of work"),
 ];
 
 pub(crate) const PARTITION_CLASSES: Choices = &[
-    ("any-partition", "Runs in every partition; one copy remains after healing"),
-    ("majority-only", "Runs in the partition with more than half of the members"),
+    ("any-partition", "Runs on each side of a network split; one copy remains afterwards"),
+    ("majority-only", "Runs only on the side with more than half of the computers"),
     ("exclusive", "Never runs twice at any moment"),
-    ("witnessed", "Starts elsewhere once its node is known to be lost (default)"),
+    ("witnessed", "Starts elsewhere once its computer is known to be lost (default)"),
 ];
 
 pub(crate) const TASK_PRIORITIES: Choices = &[("low", ""), ("normal", ""), ("high", "")];
@@ -93,25 +93,25 @@ pub(crate) const SESSION_PRIORITIES: Choices = &[
 ];
 
 pub(crate) const RUNTIMES: Choices = &[
-    ("builtin", "Built into the node"),
-    ("program", "Program on the node"),
-    ("endpoint", "Server that runs on the node already"),
-    ("project", "One or more containers on the node"),
+    ("builtin", "Built into Covey"),
+    ("program", "Program on the computer"),
+    ("endpoint", "Server that runs on the computer already"),
+    ("project", "One or more containers on the computer"),
 ];
 
 pub(crate) const NAME_STATES: Choices = &[
-    ("registered", "Held by a node, for itself or for an agent"),
+    ("registered", "Held by a computer, for itself or for an agent"),
     ("running", "Agent accepts messages"),
     ("starting", "Agent is starting"),
     ("backing-off", "Agent waits for its restart"),
     ("stopping", "Agent is stopping"),
     ("finished", "Agent finished normally"),
-    ("failed", "Agent exhausted its restarts"),
+    ("failed", "Agent crashed too often"),
 ];
 
 pub(crate) const BACKENDS: Choices = &[
-    ("local", "Names are local to each node"),
-    ("replicated", "Names are replicated to every node"),
+    ("local", "Names are local to each computer"),
+    ("replicated", "Names are replicated to every computer"),
     ("consensus", "Names have at most one holder; requires consensus"),
 ];
 
@@ -130,7 +130,7 @@ pub(crate) const ALONE_RULES: Choices = &[
 
 pub(crate) const OVERLAP_RULES: Choices = &[
     ("skip", "Skip the run"),
-    ("wait", "Start the run when its predecessor has ended; at most one run waits"),
+    ("wait", "Start the run when the previous one is done; at most one run waits"),
 ];
 
 #[cfg(test)]

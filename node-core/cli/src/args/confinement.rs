@@ -7,14 +7,14 @@ use covey_types::agent::Confinement;
 
 #[derive(Debug, Args)]
 pub(crate) struct ConfinementArgs {
-    /// Keep the program from your files and from Covey's: it reads only installed software, and
-    /// writes only to its own folders; runs on Linux 6.12 or later
+    /// Run the program in a sandbox, away from your files and Covey's. It can only read installed
+    /// software and write to its own folders. Needs Linux 6.12 or later
     #[arg(long)]
     confine: bool,
-    /// Folder or file of its computer that the confined program may read
+    /// Let the sandboxed program read this file or folder
     #[arg(long, value_name = "PATH", requires = "confine", value_parser = absolute_path)]
     allow_read: Vec<String>,
-    /// Folder or file of its computer that the confined program may change
+    /// Let the sandboxed program change this file or folder
     #[arg(long, value_name = "PATH", requires = "confine", value_parser = absolute_path)]
     allow_write: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! Arguments of `covey coordination`, and of the commands for its primitives, such as `covey lock`.
+//! Arguments of `covey coordination` and its primitives, such as locks.
 
 mod variable;
 
@@ -16,55 +16,54 @@ pub(crate) use variable::VariableVerb;
 /// Terms of a lease.
 #[derive(Debug, Args)]
 pub(crate) struct HoldArgs {
-    /// Session that holds the lease: requests under one session of this node count as one holder;
-    /// default: a new session for each command
+    /// Name to act under. Commands on this computer with the same name count as one owner. Default:
+    /// a new name each time
     #[arg(long, value_name = "NAME")]
     pub session: Option<Name>,
-    /// Duration of the lease without renewal, one second to twelve hours; default: setting
-    /// `locks.lease`
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long you keep it unless you renew it, from 1s to 12h. Default: the setting `locks.lease`
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub lease: Option<Duration>,
-    /// Time to wait in the queue, at most an hour
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long to wait if it is taken, up to an hour
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub wait: Option<Duration>,
-    /// Idempotency key: a request repeated by the same session within ten minutes is granted once
+    /// Make retries safe: requests with this key and session within ten minutes count as one
     #[arg(long, requires = "session")]
     pub key: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PrimitiveVerb {
-    /// Locks with one holder in the cluster
+    /// Let only one program do something at a time
     Lock {
         #[command(subcommand)]
         verb: LockVerb,
     },
-    /// Leader elections
+    /// Choose a leader among several programs
     Election {
         #[command(subcommand)]
         verb: ElectionVerb,
     },
-    /// Semaphores with a limited number of permits
+    /// Limit how many programs do something at once
     Semaphore {
         #[command(subcommand)]
         verb: SemaphoreVerb,
     },
-    /// Barriers that open once all parties have arrived
+    /// Make programs wait for each other
     Barrier {
         #[command(subcommand)]
         verb: BarrierVerb,
     },
-    /// Decisions: questions that are settled once
+    /// Agree on one answer to a question
     Decision {
         #[command(subcommand)]
         verb: DecisionVerb,
     },
-    /// Counters that lose no update
+    /// Count something from several computers
     Counter {
         #[command(subcommand)]
         verb: CounterVerb,
     },
-    /// Variables with versions
+    /// Share a value between computers
     Variable {
         #[command(subcommand)]
         verb: VariableVerb,
@@ -73,29 +72,31 @@ pub(crate) enum PrimitiveVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CoordinationVerb {
-    /// Show what a forced recovery on this node would keep, and what it may lose
+    #[command(flatten)]
+    Primitive(PrimitiveVerb),
+    /// Show what a forced recovery on this computer would keep, and what it may lose
     Recovery,
-    /// Recover the Raft group from this node's state, without voters that are lost for good; run
-    /// `recovery` first
+    /// Continue without computers that are lost for good. This can lose changes, so run `recovery`
+    /// first
     Recover {
-        /// Confirm the loss of changes that this node lacks
+        /// Accept losing the changes that never reached this computer
         #[arg(long)]
         yes: bool,
     },
-    /// List archives of clusters that this node left, or show one
+    /// Show what this computer saved from clusters that it left
     Archive {
         /// Id of the archive, from the list
         id: Option<u64>,
     },
-    /// Restore the contents of an archive that this cluster lacks, and list conflicts
+    /// Restore what is missing in this cluster from an archive, and list conflicts
     Replay {
         /// Id of the archive
         id: u64,
     },
-    /// Quarantine this node's damaged Raft store and continue without it; only if no other node can
-    /// refill it
+    /// Set this computer's damaged Raft store aside, and continue without it. Do this only if no
+    /// other computer has a copy
     Quarantine {
-        /// Confirm the loss of everything in the store
+        /// Accept losing everything in the store
         #[arg(long)]
         yes: bool,
     },
@@ -103,60 +104,61 @@ pub(crate) enum CoordinationVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum LockVerb {
-    /// Acquire a lock; prints its fencing token
+    /// Take a lock, and print its fencing token, which you need to renew or release it
     Acquire {
         /// Name of the lock
         name: Name,
         #[command(flatten)]
         hold: HoldArgs,
     },
-    /// Renew the lease
+    /// Keep a lock for longer
     Renew {
         /// Name of the lock
         name: Name,
-        /// Fencing token of the lease
+        /// Token that `acquire` printed
         token: u64,
     },
     /// Release a lock
     Release {
         /// Name of the lock
         name: Name,
-        /// Fencing token of the lease
+        /// Token that `acquire` printed
         token: u64,
     },
-    /// Revoke a lock as an operator: fences the token and grants the lock to the next in the queue
+    /// Take a lock away from its owner, and give it to the next in line. The old token stops
+    /// working
     Revoke {
         /// Name of the lock
         name: Name,
-        /// Fencing token of the holder, from `covey coordination`
+        /// The owner's token, from `covey coordination`
         token: u64,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ElectionVerb {
-    /// Stand for election; prints the term once elected
+    /// Try to become the leader, and print the term number if you do
     Campaign {
         /// Name of the election
         name: Name,
         #[command(flatten)]
         hold: HoldArgs,
     },
-    /// Renew the lease of the term
+    /// Stay the leader for longer
     Renew {
         /// Name of the election
         name: Name,
-        /// Term of the leader
+        /// Term number that `campaign` printed
         term: u64,
     },
-    /// Resign; the next candidate leads
+    /// Step down, so that the next candidate leads
     Resign {
         /// Name of the election
         name: Name,
-        /// Term of the leader
+        /// Term number that `campaign` printed
         term: u64,
     },
-    /// Depose a leader as an operator: fences the term, and the next candidate leads
+    /// Remove the leader, so that the next candidate leads. The old term stops working
     Depose {
         /// Name of the election
         name: Name,
@@ -175,16 +177,16 @@ pub(crate) enum ElectionVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SemaphoreVerb {
-    /// Acquire a permit; prints its fencing token
+    /// Acquire a permit, and print its fencing token
     Acquire {
         /// Name of the semaphore
         name: Name,
-        /// Number of permits; must be the same in every request
+        /// Number of permits. Must be the same in every request
         permits: u32,
         #[command(flatten)]
         hold: HoldArgs,
     },
-    /// Renew the lease of a permit
+    /// Keep a permit for longer
     Renew {
         /// Name of the semaphore
         name: Name,
@@ -198,33 +200,32 @@ pub(crate) enum SemaphoreVerb {
         /// Fencing token of the permit
         token: u64,
     },
-    /// Revoke a permit as an operator: fences the token and grants the permit to the next in the
-    /// queue
+    /// Take a permit away, and give it to the next in line. The old token stops working
     Revoke {
         /// Name of the semaphore
         name: Name,
-        /// Fencing token of the holder, from `covey coordination`
+        /// The owner's token, from `covey coordination`
         token: u64,
     },
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BarrierVerb {
-    /// Wait until all parties have arrived; fails if the barrier breaks
+    /// Wait until all parties have arrived. Fails if the barrier breaks
     Wait {
         /// Name of the barrier
         name: Name,
         /// Number of parties, including this one
         parties: u32,
-        /// Session that waits: requests under one session of this node count as one party; default:
-        /// a new session for each command
+        /// Name to wait under. Commands on this computer with the same name count as one party.
+        /// Default: a new name each time
         #[arg(long, value_name = "NAME")]
         session: Option<Name>,
-        /// Time to wait, at most an hour; the barrier then breaks for all parties
-        #[arg(long, value_name = "SPAN", default_value = "1m", value_parser = parse_span)]
+        /// How long to wait, up to an hour. The barrier then breaks for all parties
+        #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = parse_span)]
         wait: Duration,
     },
-    /// Break a barrier as an operator; all waiting parties are notified
+    /// Break a barrier, so that everybody stops waiting
     Break {
         /// Name of the barrier
         name: Name,
@@ -233,21 +234,21 @@ pub(crate) enum BarrierVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CounterVerb {
-    /// Add to a counter; prints the new value
+    /// Add to a counter, and print the new value
     Add {
         /// Name of the counter
         counter: Name,
-        /// Amount; negative amounts subtract
+        /// Amount. Negative amounts subtract
         #[arg(default_value_t = 1, allow_negative_numbers = true)]
         by: i64,
-        /// `global`: always writable, merged later; `cluster`: by consensus, the default of a new
-        /// counter
+        /// `cluster` is always exact, but needs a majority of the computers. `global` also works
+        /// offline, and is merged later. Default for a new counter: `cluster`
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
         /// Only while this lock is held under this fencing token
         #[arg(long, value_name = "LOCK:TOKEN", value_parser = parse_fence)]
         fence: Option<Fence>,
-        /// Idempotency key: a request repeated within ten minutes changes the counter once
+        /// Make retries safe: requests with this key within ten minutes count as one
         #[arg(long)]
         key: Option<String>,
     },
@@ -258,11 +259,11 @@ pub(crate) enum CounterVerb {
         /// `global` or `cluster`, if the name exists in both scopes
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
-        /// Read this node's replica, which may be stale, without asking other nodes
+        /// Read this computer's copy, which may be out of date
         #[arg(long)]
         stale: bool,
     },
-    /// Remove a counter of scope `cluster`; it restarts at zero
+    /// Remove a counter of scope `cluster`. It restarts at zero
     Rm {
         /// Name of the counter
         counter: Name,
@@ -271,18 +272,18 @@ pub(crate) enum CounterVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DecisionVerb {
-    /// Propose an answer; prints the settled one
+    /// Propose an answer, and print the answer that won
     Propose {
         /// Name of the question
         question: Name,
-        /// Proposed answer, at most 64 KiB
+        /// Proposed answer, up to 64 KiB
         value: String,
     },
-    /// Print the settled answer
+    /// Print the answer that won
     Get {
         /// Name of the question
         question: Name,
-        /// Read this node's replica, which may be stale, without asking other nodes
+        /// Read this computer's copy, which may be out of date
         #[arg(long)]
         stale: bool,
     },

@@ -7,9 +7,8 @@ use covey_types::{Name, agent::MountClass};
 
 /// Help below the verbs of `covey data`.
 pub(super) const DATA_HELP: &str = "\
-SNAPSHOT is `newest`, the first digits of an id, or a time: the newest snapshot at or before it.
-Times are `yesterday` (24 hours ago), an age such as `2h`, or `2026-01-31T12:00` in the zone of this
-computer, with `Z` at the end in UTC.
+For SNAPSHOT, write `newest`, the first digits of an id, or a time. A time picks the last snapshot \
+up to then: `yesterday` (24 hours ago), `2h` (ago), or `2026-01-31T12:00` (local; add Z for UTC).
 
 Examples:
   covey data ls notes
@@ -18,7 +17,7 @@ Examples:
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DataVerb {
-    /// List the agents with data, the snapshots of an agent, or the files of a snapshot
+    /// List the agents that have data, an agent's snapshots, or the files in a snapshot
     Ls {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
@@ -29,45 +28,46 @@ pub(crate) enum DataVerb {
         #[arg(long, requires = "snapshot")]
         path: Option<String>,
     },
-    /// Show which mounts of a stack have history, a second computer and a backup, or change a class
+    /// Show or change which folders and volumes of a stack are protected
     Mounts {
         /// Name of the stack
         #[arg(value_name = "STACK")]
         name: Name,
-        /// New class of a folder or volume: `data`, `stays_here` or `network_share`; restarts the stack
+        /// Set a folder or volume to `data` (snapshots and failover), `stays_here` or
+        /// `network_share`. This restarts the stack
         #[arg(value_name = "MOUNT=CLASS", value_parser = super::mount::parse_choice)]
         choice: Option<(String, MountClass)>,
     },
-    /// Write the files of a snapshot to a folder of this computer; exit code 1 if some are damaged
+    /// Copy files from a snapshot to this computer. Exits with 1 if some are damaged
     #[command(allow_missing_positional = true)]
     Get {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Name,
-        /// Snapshot; default: newest
+        /// Snapshot to copy from. Default: the newest
         snapshot: Option<String>,
-        /// Folder that is new or empty
+        /// New or empty folder to copy to
         folder: PathBuf,
-        /// Write only this file or folder of the snapshot
+        /// Copy only this file or folder
         #[arg(long)]
         path: Option<String>,
     },
-    /// Replace the files of an agent by a copy of a folder; the present files stay in the history
+    /// Replace all of an agent's files with a folder's. The current files stay in a snapshot
     Put {
-        /// Name of the agent, which stops meanwhile
+        /// Name of the agent. It is stopped while its files are replaced
         #[arg(value_name = "AGENT")]
         name: Name,
-        /// Folder of this computer
+        /// Folder to copy from
         folder: PathBuf,
     },
-    /// Put the files of a snapshot back; the present files stay in the history
+    /// Restore files from a snapshot. The current files stay in a snapshot too
     Restore {
-        /// Name of the agent, which stops meanwhile
+        /// Name of the agent. It is stopped while its files are replaced
         #[arg(value_name = "AGENT")]
         name: Name,
-        /// Snapshot
+        /// Snapshot to restore
         snapshot: String,
-        /// Put back only this file or folder, and leave all others as they are
+        /// Restore only this file or folder
         #[arg(long)]
         path: Option<String>,
     },
@@ -78,7 +78,7 @@ pub(crate) enum DataVerb {
         name: Name,
         /// First snapshot
         from: String,
-        /// Second snapshot; default: newest
+        /// Second snapshot. Default: newest
         to: Option<String>,
     },
     /// Restart a stack with the files that you edited in its original folders, wherever it runs
@@ -87,7 +87,7 @@ pub(crate) enum DataVerb {
         #[arg(value_name = "AGENT")]
         name: Name,
     },
-    /// Delete the other side of a conflict, or the data of a removed agent, for good
+    /// Permanently delete data that was set aside in a conflict, or left by a removed agent
     Discard {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
@@ -100,25 +100,26 @@ pub(crate) enum DataVerb {
         #[command(subcommand)]
         verb: LeftoverVerb,
     },
-    /// Start an agent that waits for a lost computer from the best snapshot, without later changes
+    /// Stop waiting for a lost computer, and start the agent from the best snapshot. Later changes
+    /// will be missing
     AcceptLoss {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Name,
     },
-    /// Write agents with their newest snapshots to a folder outside Covey, in place of earlier exports
+    /// Back up agents and their newest data to a folder. This replaces their earlier backups there
     Export {
-        /// Folder of this computer, best on another disk
+        /// Folder for the backup, ideally on another disk
         folder: PathBuf,
-        /// Names of agents; default: all with data
+        /// Names of agents. Default: all with data
         #[arg(value_name = "AGENT")]
         names: Vec<Name>,
     },
-    /// Start the agents of an export with their data
+    /// Restore agents and their data from a backup, and start them
     Import {
         /// Folder that `covey data export` wrote
         folder: PathBuf,
-        /// Names of agents; default: all in the folder
+        /// Names of agents. Default: all in the folder
         #[arg(value_name = "AGENT")]
         names: Vec<Name>,
     },
@@ -128,21 +129,21 @@ pub(crate) enum DataVerb {
 pub(crate) enum LeftoverVerb {
     /// List the leftover files on all reachable computers
     Ls {
-        /// Only those of this agent
+        /// Only files from this agent
         #[arg(value_name = "AGENT")]
         agent: Option<Name>,
-        /// Only those of the job with this number
+        /// Only files from this job
         #[arg(long, conflicts_with = "agent")]
         job: Option<u64>,
     },
-    /// Write leftover files to a folder of this computer
+    /// Write leftover files to a folder on this computer
     Get {
         /// Id from the list
         id: String,
-        /// Folder that is new or empty
+        /// New or empty folder to copy to
         folder: PathBuf,
     },
-    /// Delete leftover files for good
+    /// Permanently delete leftover files
     Rm {
         /// Id from the list
         id: String,

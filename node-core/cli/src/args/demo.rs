@@ -31,7 +31,7 @@ pub(crate) enum DemoVerb {
     },
     /// Print the guest book, and the computer that serves it
     Read,
-    /// Switch a computer off, as a power cut does
+    /// Pull the plug on a computer
     Off {
         /// desk, attic or studio
         computer: String,
@@ -41,7 +41,7 @@ pub(crate) enum DemoVerb {
         /// desk, attic or studio
         computer: String,
     },
-    /// End the demo, and delete its files
+    /// Stop the demo, and delete its files
     End,
     /// Run a process of the demo
     #[command(hide = true, subcommand)]

@@ -12,9 +12,9 @@ use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum EventVerb {
-    /// Append an application event, or many at once
+    /// Record your own event, or many at once
     Append(AppendArgs),
-    /// Print the newest events and follow; or read every event from a position on
+    /// Print the newest events, and keep printing new ones
     Tail(TailArgs),
     /// Search events, newest first
     Query(QueryArgs),
@@ -23,7 +23,7 @@ pub(crate) enum EventVerb {
         /// Id of the event, ORIGIN/NUMBER
         event: EventId,
     },
-    /// Show the number and size of stored events, and how far other nodes are behind
+    /// Show the number and size of stored events, and how far other computers are behind
     Stats,
     /// Verify every stored event
     Check,
@@ -56,13 +56,13 @@ pub(crate) struct AppendArgs {
     /// Body of the event, a JSON object
     #[arg(default_value = "{}")]
     pub(crate) body: String,
-    /// Correlation id
+    /// Id that groups related events
     #[arg(long, value_name = "ID", conflicts_with = "file")]
     pub(crate) correlation: Option<String>,
     /// Parent event, ORIGIN/NUMBER
     #[arg(long, value_name = "EVENT", conflicts_with = "file")]
     pub(crate) parent: Option<EventId>,
-    /// Wait until the event is on the disk of another member too, if one is up
+    /// Wait until a second computer has stored the event, if one is online
     #[arg(long)]
     pub(crate) replicated: bool,
     /// File of events, one JSON object per line with type, body, correlation and parent; '-' is
@@ -73,11 +73,11 @@ pub(crate) struct AppendArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct TailArgs {
-    /// Number of events to start with, at most 500
+    /// Number of events to start with, up to 500
     #[arg(long, short = 'n', default_value_t = 20)]
     pub(crate) lines: usize,
-    /// Start after a position that an earlier run printed, or at 'oldest' or 'newest'; prints every
-    /// event once
+    /// Start after a position that an earlier run printed, or at 'oldest' or 'newest', and print
+    /// every event once
     #[arg(long, value_name = "POSITION", conflicts_with = "lines")]
     pub(crate) from: Option<String>,
     /// Exit at the end of the stored events and print the position to continue from
@@ -96,13 +96,13 @@ pub(crate) struct QueryArgs {
     /// Sort oldest first
     #[arg(long)]
     pub(crate) oldest: bool,
-    /// Only events before the cursor that a page ended with
+    /// Only events before this cursor, from the end of an earlier page
     #[arg(long, value_name = "PLACE")]
     pub(crate) before: Option<String>,
-    /// Only events after that cursor
+    /// Only events after this cursor
     #[arg(long, value_name = "PLACE")]
     pub(crate) after: Option<String>,
-    /// Number of events, at most 1,000
+    /// Number of events, up to 1,000
     #[arg(long, short = 'n', default_value_t = 100)]
     pub(crate) limit: u32,
 }
@@ -110,10 +110,10 @@ pub(crate) struct QueryArgs {
 #[derive(Debug, Args)]
 pub(crate) struct FilterArgs {
     /// Only events of this kind, as in `--json`, or of types with this prefix ('shop.order',
-    /// 'shop.'); repeatable
+    /// 'shop.'). You can repeat it
     #[arg(long, value_name = "KIND")]
     pub(crate) kind: Vec<String>,
-    /// Only events that this node recorded
+    /// Only events that this computer recorded
     #[arg(long)]
     pub(crate) node: Option<String>,
     /// Only events about this agent
@@ -128,10 +128,10 @@ pub(crate) struct FilterArgs {
     /// Only events that contain this text
     #[arg(long)]
     pub(crate) text: Option<String>,
-    /// Only events younger than this
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// Only events newer than this, such as 2h
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) since: Option<Duration>,
     /// Only events older than this
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) until: Option<Duration>,
 }

@@ -5,7 +5,7 @@ use covey_types::Name;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum GuardVerb {
-    /// Close the circuit breaker of an agent on every node
+    /// Let calls reach an agent again, after its circuit breaker blocked them
     Reset {
         /// Name of the agent
         #[arg(required_unless_present = "all", value_name = "AGENT")]
@@ -14,11 +14,11 @@ pub(crate) enum GuardVerb {
         #[arg(long, conflicts_with = "name")]
         all: bool,
     },
-    /// Reset a rate limit on every node, so that its full burst is available
+    /// Reset a rate limit on every computer, so that its full burst is available
     ResetRate {
         /// Operation of the rule, as in `covey guard`: `agent.call:*`
         operation: String,
-        /// Only for this caller; default: all
+        /// Only for this caller. Default: all
         #[arg(long, value_name = "NAME")]
         actor: Option<Name>,
     },

@@ -8,29 +8,29 @@ use covey_types::Name;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum HttpsVerb {
-    /// Create the certificate of the cluster, which each device installs once
+    /// Create your cluster's certificate. You install it once on each device
     #[command(after_help = "Examples:\n  covey https on\n  \
         covey https on --replace --domain fritz.box")]
     On {
         /// Domain that the certificate covers besides local, home.arpa and internal
         #[arg(long = "domain", value_name = "DOMAIN")]
         domains: Vec<String>,
-        /// Replace the present certificate; all devices have to install the new one
+        /// Replace the current certificate. You then have to install the new one on every device
         #[arg(long)]
         replace: bool,
     },
-    /// Remove the certificate of the cluster for good; paired devices lose the panel
+    /// Permanently remove your cluster's certificate. Paired devices can no longer open the panel
     Off {
-        /// Do not ask
+        /// Don't ask for confirmation
         #[arg(long, short)]
         yes: bool,
     },
-    /// Print the certificate of the cluster, in PEM
+    /// Print your cluster's certificate in PEM format
     Export,
-    /// Add a certificate of your own, or its renewal; `covey secret rm` removes it
+    /// Add or renew your own certificate. To remove it, use `covey secret rm`
     #[command(after_help = "Example:\n  covey https add fullchain.pem privkey.pem")]
     Add {
-        /// Files in PEM: the certificate, then its intermediate certificates; and the key
+        /// PEM files with the certificate, its intermediate certificates, and the key
         #[arg(required = true, value_name = "FILE")]
         files: Vec<PathBuf>,
     },
@@ -38,19 +38,19 @@ pub(crate) enum HttpsVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeviceVerb {
-    /// Show a QR code with which one browser opens the panel of this computer
+    /// Show a QR code that lets one browser open this computer's panel
     #[command(after_help = "Examples:\n  covey device pair phone\n  \
         covey device pair hallway --role observer")]
     Pair {
         /// Name of the device
         name: Name,
-        /// Rights of the device
+        /// What the device may do
         #[arg(long, value_enum, default_value = "responder")]
         role: DeviceRoleChoice,
     },
     /// List the paired devices
     Ls,
-    /// End the access of a device at once
+    /// Lock a device out at once
     #[command(visible_alias = "rm")]
     Revoke {
         /// Name of the device
@@ -61,11 +61,11 @@ pub(crate) enum DeviceVerb {
 /// Role of a device.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum DeviceRoleChoice {
-    /// Read the state of the cluster and the logs of agents
+    /// See the cluster, and read the agents' logs
     Observer,
     /// Also answer questions, dismiss problems, and stop and start agents that exist
     Responder,
-    /// Also run any program, and so gain the rights of the user of this computer
+    /// Also run any program, with all of your rights on this computer
     Operator,
 }
 

@@ -7,15 +7,15 @@ use covey_types::{Name, agent::MountClass};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
-  covey apply compose.yaml --plan           shows what would change, and changes nothing
+  covey apply compose.yaml --dry-run        shows what would change, and changes nothing
   covey apply --prune                       also removes what the file of this folder no longer has
   covey apply compose.yaml --prefix test    starts a second stack, with its own volumes
   covey apply Procfile --yes
   covey apply .mcp.json                     starts the MCP servers of an assistant
   covey apply --running                     shares the model servers of this computer")]
 pub(crate) struct ImportArgs {
-    /// Compose file, Procfile, or configuration of an assistant with MCP servers, such as `.mcp.json`;
-    /// further compose files are merged into the first. Default: the compose file of this folder
+    /// Compose file, Procfile, or MCP configuration such as `.mcp.json`. More compose files
+    /// override the first. Default: the compose file in this folder
     #[arg(value_name = "FILE")]
     pub(crate) files: Vec<PathBuf>,
     /// Share the model servers that run on this computer, such as Ollama and LM Studio, with the
@@ -29,13 +29,13 @@ pub(crate) struct ImportArgs {
     /// Put `NAME-` before the name of each agent
     #[arg(long, value_name = "NAME")]
     pub(crate) prefix: Option<Name>,
-    /// Also import the services that belong to a profile of the compose file
+    /// Also start the services of this Compose profile
     #[arg(long, value_name = "PROFILE")]
     pub(crate) with_profile: Vec<String>,
-    /// Keep a variable in the specification, which every member can read, and make no secret of it
+    /// Don't store this variable as a secret. Every computer in the cluster can then read it
     #[arg(long, value_name = "VARIABLE")]
     pub(crate) plain: Vec<String>,
-    /// Give a folder or volume a class: `data` (snapshots and failover), `stays_here` or
+    /// Choose how a folder or volume is protected: `data` (snapshots and failover), `stays_here` or
     /// `network_share`
     #[arg(long, value_name = "MOUNT=CLASS", value_parser = super::mount::parse_choice)]
     pub(crate) mount: Vec<(String, MountClass)>,
@@ -44,7 +44,8 @@ pub(crate) struct ImportArgs {
 /// Steps that need more than the consent to the plan.
 #[derive(Debug, Args)]
 pub(crate) struct ImportPermissions {
-    /// Replace agents of the same names that do not belong to the file, and unsaved edits of a stack
+    /// Overwrite other agents that have the same names, and edits made in Covey that aren't in the
+    /// file
     #[arg(long)]
     pub(crate) replace: bool,
     /// Remove the agents and schedules that the file no longer has
@@ -56,10 +57,10 @@ pub(crate) struct ImportPermissions {
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(crate) struct ImportConsent {
-    /// Show the plan and change nothing
+    /// Show what would happen, and change nothing
     #[arg(long)]
-    pub(crate) plan: bool,
-    /// Apply the plan without a question
+    pub(crate) dry_run: bool,
+    /// Don't ask for confirmation
     #[arg(long, short)]
     pub(crate) yes: bool,
 }

@@ -10,9 +10,11 @@ use crate::text::{parse_cpus, parse_span};
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "The command runs in an empty folder with the sent files, and ends with this one: \
-by Ctrl-C, or when the terminal closes. A signal N ends it with the exit code 128 + N. If its \
-computer is lost, the exit code is 255.
+    after_help = "The command runs in an empty folder with the files that you send, and you see \
+its output here. It stops when you press Ctrl-C or close the terminal. If its computer goes \
+offline, the exit code is 255. After signal N, it is 128 + N.
+
+To run a container, use `covey start NAME --image IMAGE`.
 
 Examples:
   covey run -- uname -a
@@ -20,16 +22,16 @@ Examples:
   covey run --detach -- make -C /srv/site"
 )]
 pub(crate) struct RunArgs {
-    /// Files and folders to send along; their paths in the current folder stay the same
+    /// Files and folders that the command needs. They keep their relative paths
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(crate) send: Vec<PathBuf>,
-    /// Files to fetch into the current folder at the end: patterns such as 'out/*.png'
+    /// Files to copy back when the command is done, such as 'out/*.png'
     #[arg(long, value_name = "PATTERN", num_args = 1..)]
     pub(crate) fetch: Vec<String>,
-    /// Leave standard input unread, as in a loop that reads it
+    /// Don't read standard input, for example in a `while read` loop
     #[arg(long, short)]
     pub(crate) no_input: bool,
-    /// Return at once and print the number of the job, which continues
+    /// Run in the background, and print the job's number
     #[arg(long, short, conflicts_with = "fetch")]
     pub(crate) detach: bool,
     #[command(flatten)]
@@ -41,11 +43,19 @@ pub(crate) struct RunArgs {
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Each argument after ':::', or else each line of standard input, is one job. In \
-the command and in the paths stand: {} for the argument, {.} without its extension, {/} without its \
-folder, {//} for its folder, {/.} without both, {#} for the number of the job. Without any of them, \
-the argument is added to the command. With several lists, each after ':::', all combinations run, \
-and {1}, {2.} and so on name their arguments. In the script of `sh -c`, Covey quotes the argument. The exit code is the number of failed jobs, at most 101.
+    after_help = "Covey runs one job for each argument after ':::', or for each line of standard \
+input. If you give several ':::' lists, all combinations run. The exit code is the number of failed \
+jobs, up to 101.
+
+Placeholders for the command and the paths:
+  {}         the argument; added at the end if you use no placeholder
+  {.}        without its extension
+  {/}        without its folder
+  {/.}       without folder and extension
+  {//}       its folder
+  {#}        the job's number
+  {1}, {2.}  the argument from the first or second list
+  In a script for `sh -c`, Covey adds the quotes for you.
 
 Examples:
   covey map --send {} --fetch {}.gz -- gzip {} ::: *.log
@@ -56,23 +66,23 @@ pub(crate) struct MapArgs {
     /// Files and folders to send along with each job, such as {}
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(crate) send: Vec<String>,
-    /// Files to fetch after each job, such as {.}.mp3; a job that leaves none has failed
+    /// Files to copy back after each job, such as {.}.mp3. A job fails if none match
     #[arg(long, value_name = "PATTERN", num_args = 1..)]
     pub(crate) fetch: Vec<String>,
-    /// Maximum number of jobs at a time; default: one for each CPU
+    /// Maximum number of jobs at a time. Default: one for each CPU
     #[arg(long, short, value_name = "NUMBER")]
     #[arg(value_parser = clap::value_parser!(u16).range(1..))]
     pub(crate) jobs: Option<u16>,
     /// Run all jobs, even if some fail
     #[arg(long)]
     pub(crate) keep_going: bool,
-    /// Arguments on standard input end with a null byte, as those of `find -print0`
+    /// Split standard input at null bytes, for `find -print0`
     #[arg(long, short = '0')]
     pub(crate) null: bool,
-    /// Name of the whole: repeated under the same name, it runs only what has not succeeded
+    /// Name for this batch. If you run it again with the same name, successful jobs are skipped
     #[arg(long)]
     pub(crate) name: Option<Name>,
-    /// Send the files, print the id of the map and return; `covey job map wait` gets the results
+    /// Run in the background, and print an id for `covey job map wait`
     #[arg(long, short)]
     pub(crate) detach: bool,
     #[command(flatten)]
@@ -85,25 +95,25 @@ pub(crate) struct MapArgs {
 /// Arguments of every job.
 #[derive(Debug, Args)]
 pub(crate) struct JobArgs {
-    /// Name, id or id prefix of the computer; default: the least busy one
+    /// Computer to run on. Default: the least busy one
     #[arg(long, value_name = "NODE")]
     pub(crate) on: Option<String>,
-    /// Label that the computer must have
+    /// Run only on computers with this label and value
     #[arg(long, value_name = "K=V", value_parser = pair)]
     pub(crate) needs: Vec<(String, String)>,
-    /// Environment variable of the command
+    /// Set an environment variable
     #[arg(long, short, value_name = "K=V", value_parser = pair)]
     pub(crate) env: Vec<(String, String)>,
-    /// Secret that the command gets as an environment variable; set by `covey secret set`
+    /// Pass a secret from `covey secret set` as an environment variable
     #[arg(long, value_name = "NAME")]
     pub(crate) secret: Vec<SecretName>,
-    /// Time after which the command is ended, with the exit code 124; default and maximum: 30 days
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// Stop the command after this time, with exit code 124. Default and maximum: 30 days
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
-    /// Memory in MiB above which the command is killed, with the exit code 137; default: unlimited
+    /// Memory limit in MiB. Above it, the command is killed with exit code 137. Default: unlimited
     #[arg(long, value_name = "MIB")]
     pub(crate) memory: Option<u32>,
-    /// Number of CPUs to which the command is throttled, such as 0.5; default: unlimited
+    /// CPU limit, such as 0.5 for half a core. Default: unlimited
     #[arg(long = "cpus", value_name = "NUMBER", value_parser = parse_cpus)]
     pub(crate) cpu_percent: Option<u32>,
     #[command(flatten)]
@@ -112,9 +122,9 @@ pub(crate) struct JobArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum JobVerb {
-    /// List open and recent jobs, newest first
+    /// List current and recent jobs, newest first
     Ls {
-        /// Maximum number of jobs, at most 1,000
+        /// Maximum number of jobs, up to 1,000
         #[arg(long, default_value_t = 20)]
         limit: u32,
     },
@@ -123,31 +133,31 @@ pub(crate) enum JobVerb {
         /// Number of the job
         job: u64,
     },
-    /// Print the output of a job
+    /// Print a job's output
     Logs {
         /// Number of the job
         job: u64,
-        /// Follow the output until the job ends
+        /// Keep printing output until the job is done
         #[arg(long, short)]
         follow: bool,
     },
-    /// Wait until a job ends, and return its exit code
+    /// Wait until a job is done, and return its exit code
     Wait {
         /// Number of the job
         job: u64,
     },
-    /// Bring the `--fetch` files of an ended job to the current folder, replacing no file
+    /// Copy a finished job's `--fetch` files to this folder. No file is overwritten
     Fetch {
         /// Number of the job
         job: u64,
     },
-    /// End jobs on their computers
+    /// Stop jobs
     Cancel {
         /// Numbers of the jobs
         #[arg(required = true)]
         jobs: Vec<u64>,
     },
-    /// List, wait for, cancel and resume whole maps
+    /// Manage the batches that `covey map` started
     Map {
         #[command(subcommand)]
         verb: MapVerb,
@@ -156,26 +166,27 @@ pub(crate) enum JobVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum MapVerb {
-    /// List maps and single jobs with their progress, open ones first
+    /// List batches and single jobs with their progress, unfinished ones first
     Ls,
-    /// Wait for a detached map: print its output, and fetch its files into the current folder
+    /// Wait for a background batch, print its output, and copy its files to this folder
     Wait {
-        /// Name or id; of several with one name, the first in the list
+        /// Name or id of the batch. If several have this name, Covey takes the first in the list
         map: String,
     },
-    /// End the open jobs of a map, and start no further ones
+    /// Stop all jobs in a batch
     Cancel {
-        /// Name or id; of several with one name, the first in the list
+        /// Name or id of the batch. If several have this name, Covey takes the first in the list
         map: String,
     },
-    /// Run a job or a map again that you started in the panel of this computer
+    /// Repeat a job or batch that you started in this computer's panel
     Repeat {
-        /// Name or id; of several with one name, the first in the list
+        /// Name or id of the batch. If several have this name, Covey takes the first in the list
         map: String,
     },
-    /// Run the failed and cancelled jobs of a map that you started here, in the panel or detached
+    /// Retry the failed and cancelled jobs of a batch that you started here, in the panel or with
+    /// `--detach`
     Resume {
-        /// Name or id; of several with one name, the first in the list
+        /// Name or id of the batch. If several have this name, Covey takes the first in the list
         map: String,
     },
 }

@@ -13,7 +13,7 @@ use super::choices::{MCP_ACCESS, MCP_ADVISERS, choice};
   covey mcp --ask person,models      questions to people, and second opinions
   covey mcp --all --covey read       all servers, and the lists, logs and events of Covey")]
 pub(crate) struct McpArgs {
-    /// Name of the assistant in the record of its calls
+    /// Name to show in `covey assistant calls`
     #[arg(long, default_value = "unnamed")]
     pub(crate) name: Name,
     #[command(flatten)]
@@ -22,19 +22,20 @@ pub(crate) struct McpArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct ScopeArgs {
-    /// MCP servers that the assistant may use; AGENT:TOOL names a single tool
+    /// MCP servers that the assistant may use. For a single tool, write AGENT:TOOL
     #[arg(value_name = "AGENT", required_unless_present_any = ["all", "covey", "ask"])]
     pub(crate) grants: Vec<McpGrant>,
-    /// Offer all MCP servers, also those that are started later
+    /// Offer all MCP servers, including those that you start later
     #[arg(long, conflicts_with = "grants")]
     pub(crate) all: bool,
-    /// Also offer tools of Covey itself
+    /// Also offer Covey's own tools
     #[arg(long, value_name = "ACCESS", value_parser = choice::<McpAccess>(MCP_ACCESS))]
     pub(crate) covey: Option<McpAccess>,
     /// Also offer a tool that asks a person, or the models of the cluster
     #[arg(long, value_name = "WHOM", value_delimiter = ',', value_parser = choice::<McpAdviser>(MCP_ADVISERS))]
     pub(crate) ask: Vec<McpAdviser>,
-    /// Offer two tools that find and call the others, for assistants with room for few
+    /// Offer just two tools that find and call the others. Use this if your assistant limits the
+    /// number of tools
     #[arg(long)]
     pub(crate) search: bool,
 }
@@ -50,22 +51,22 @@ pub(crate) enum AssistantVerb {
         #[command(flatten)]
         scope: ScopeArgs,
     },
-    /// Show the newest calls of the assistants of all computers
+    /// Show your assistants' latest tool calls, from all computers
     Calls {
         /// Name of one assistant
         name: Option<Name>,
-        /// Number of calls, at most 1000
+        /// Number of calls, up to 1000
         #[arg(long, short = 'n', default_value_t = 20)]
         limit: u32,
     },
     /// List the assistants that have a key for this computer
     Ls,
-    /// Replace the key of an assistant by a new one for the same tools
+    /// Give an assistant a new key for the same tools. The old key stops working
     Replace {
         /// Name of the assistant
         name: Name,
     },
-    /// Revoke the key of an assistant, and end its open calls
+    /// Revoke an assistant's key, and stop its running calls
     #[command(alias = "revoke")]
     Rm {
         /// Name of the assistant

@@ -14,12 +14,12 @@ use crate::text;
 pub(crate) enum MetricVerb {
     /// List all metrics
     Ls,
-    /// Print time series of a node or an agent, with totals and peaks
+    /// Print a computer's or agent's metrics over time, with totals and peaks
     Get {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         #[arg(required_unless_present = "agent")]
         node: Option<String>,
-        /// Agent instead of a node; covers every node that ran it, and sums the replicas of a service
+        /// Show an agent instead of a computer. Its replicas are added up
         #[arg(long, conflicts_with = "node")]
         agent: Option<Name>,
         /// Only these metrics
@@ -28,21 +28,21 @@ pub(crate) enum MetricVerb {
         #[command(flatten)]
         window: WindowArgs,
     },
-    /// Show the load of each node in a time range, with its busiest agents and jobs
+    /// Show the load of each computer in a time range, with its busiest agents and jobs
     Load {
-        /// Length of the range, at most `31d`; default: `15m`
+        /// Length of the range, up to `31d`. Default: `15m`
         #[arg(long, value_parser = text::parse_span)]
         span: Option<Duration>,
-        /// Time since the end of the range; default: the range ends now
+        /// How long ago the range ends. Default: now
         #[arg(long, value_parser = text::parse_span)]
         ago: Option<Duration>,
     },
-    /// Export the metrics of all nodes
+    /// Export the metrics of all computers
     Export {
-        /// Output format; default: `csv`, or `json` with `--json`
+        /// Output format. Default: `csv`, or `json` with `--json`
         #[arg(long, value_parser = choice::<ExportFormat>(METRIC_FORMATS))]
         format: Option<ExportFormat>,
-        /// Export agents instead of nodes
+        /// Export agents instead of computers
         #[arg(long)]
         agents: bool,
         /// Only these metrics
@@ -57,10 +57,11 @@ pub(crate) enum MetricVerb {
 
 #[derive(Args, Debug)]
 pub(crate) struct WindowArgs {
-    /// Time range back from now, at most `31d`; default: `15m`
+    /// How far to look back, up to `31d`. Default: `15m`
     #[arg(long, value_parser = text::parse_span)]
     pub(crate) span: Option<Duration>,
-    /// Length of a step; whole minutes beyond 20 minutes, and multiples of `15m` beyond two days
+    /// Time between values. Use whole minutes for ranges over 20 minutes, and multiples of `15m`
+    /// for ranges over two days
     #[arg(long, value_parser = text::parse_span)]
     pub(crate) step: Option<Duration>,
 }

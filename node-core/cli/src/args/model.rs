@@ -4,18 +4,18 @@ use clap::{Args, Subcommand};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ModelVerb {
-    /// Manage the keys with which devices without Covey use the models
+    /// Manage API keys, so that devices without Covey can use your models
     Key {
         #[command(subcommand)]
         verb: super::ModelKeyVerb,
     },
     /// List the language models of all computers
     Ls,
-    /// Copy a model of Ollama or llama.cpp, or a GGUF file, to other computers
+    /// Copy an Ollama or llama.cpp model, or a GGUF file, to other computers
     Copy(ModelCopyArgs),
-    /// List the copies of models, with their progress
+    /// Show the progress of model copies
     Copies,
-    /// End the copy of a model, and remove it from the list
+    /// Stop copying a model, and remove the copy from the list
     Cancel {
         /// Name of the model, from `covey model copies`
         model: String,
@@ -34,7 +34,7 @@ pub(crate) enum ModelVerb {
 
 #[derive(Debug, Args)]
 pub(crate) struct ModelCopyArgs {
-    /// Name of the model, from `covey model ls`, or a GGUF file of this computer
+    /// Name of the model, from `covey model ls`, or a GGUF file on this computer
     pub(crate) model: String,
     /// Computers that receive the model, separated by commas [default: this one]
     #[arg(long, value_name = "NODE", value_delimiter = ',')]

@@ -20,7 +20,7 @@ pub(crate) enum ModelKeyVerb {
         #[command(flatten)]
         budget: KeyBudgetArgs,
     },
-    /// Change the budget of a key; without an option, remove it
+    /// Change the budget of a key. Without an option, remove it
     Budget {
         /// Name of the key
         name: Name,
@@ -38,10 +38,10 @@ pub(crate) enum ModelKeyVerb {
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct KeyBudgetArgs {
-    /// Most tokens in a day
+    /// Token limit per day
     #[arg(long, value_name = "TOKENS", conflicts_with = "per_month")]
     per_day: Option<u64>,
-    /// Most tokens in a month
+    /// Token limit per month
     #[arg(long, value_name = "TOKENS")]
     per_month: Option<u64>,
 }

@@ -16,7 +16,7 @@ use crate::{
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NameVerb {
-    /// Register names for this node
+    /// Register names for this computer
     Register {
         /// Names to register
         #[arg(required = true)]
@@ -24,11 +24,11 @@ pub(crate) enum NameVerb {
         /// Metadata of each name, as `key=value`
         #[arg(long, value_name = "K=V", value_parser = pair)]
         meta: Vec<(String, String)>,
-        /// Agent of this node that holds the names; they are released when the agent ends
+        /// Agent on this computer that owns the names. They are released when it stops
         #[arg(long = "for", value_name = "AGENT")]
         holder: Option<Name>,
     },
-    /// Release names of this node
+    /// Release names of this computer
     Deregister {
         /// Names to release
         #[arg(required_unless_present = "matching", conflicts_with_all = ["matching", "TermArgs"])]
@@ -39,11 +39,12 @@ pub(crate) enum NameVerb {
         #[command(flatten)]
         terms: TermArgs,
     },
-    /// Show the holder of a name
+    /// Show who owns a name
     Lookup {
         /// Name to look up
         name: Name,
-        /// Read linearizably, through a majority; for namespaces with the consensus backend
+        /// Ask a majority of the computers, so that the answer is up to date. Needs the consensus
+        /// backend
         #[arg(long)]
         linearizable: bool,
     },
@@ -67,15 +68,15 @@ pub(crate) enum NameVerb {
         #[arg(default_value = "")]
         prefix: String,
     },
-    /// Wait until any node registers a name
+    /// Wait until any computer registers a name
     Wait {
         /// Name to wait for
         name: Name,
-        /// Time to wait
-        #[arg(long, value_name = "SPAN", default_value = "30s", value_parser = parse_span)]
+        /// How long to wait
+        #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_span)]
         timeout: Duration,
     },
-    /// Replace the metadata of a name of this node
+    /// Replace the metadata of a name of this computer
     Set {
         /// Name to change
         name: Name,
@@ -86,12 +87,12 @@ pub(crate) enum NameVerb {
         #[arg(long, value_name = "REVISION")]
         expect: Option<u64>,
     },
-    /// Groups: names with several owners
+    /// Manage groups, which are names that several owners share
     Group {
         #[command(subcommand)]
         verb: GroupVerb,
     },
-    /// Namespaces: list, choose a backend, clean up
+    /// List, configure and clean up namespaces
     Namespace {
         #[command(subcommand)]
         verb: NamespaceVerb,
@@ -107,25 +108,25 @@ pub(crate) struct TermArgs {
     /// Prefix of the name
     #[arg(long)]
     pub(crate) prefix: Option<String>,
-    /// Node that holds the name
+    /// Computer that holds the name
     #[arg(long, value_name = "NODE")]
     pub(crate) on: Option<String>,
-    /// Capability of the agent; repeatable
+    /// Capability of the agent. You can repeat it
     #[arg(long, value_name = "WHAT")]
     pub(crate) capability: Vec<String>,
     /// Runtime of the agent
     #[arg(long = "type", value_name = "TYPE", value_parser = choice::<RuntimeKind>(RUNTIMES))]
     pub(crate) kind: Option<RuntimeKind>,
-    /// State of the name; default: registered and running
+    /// State of the name. Default: registered and running
     #[arg(long, value_parser = choice::<NameState>(NAME_STATES))]
     pub(crate) state: Option<NameState>,
-    /// Field with exactly this value; repeatable
+    /// Field with exactly this value. You can repeat it
     #[arg(long = "where", value_name = "K=V", value_parser = pair)]
     pub(crate) equals: Vec<(String, String)>,
-    /// Field that is an integer of at least this value; repeatable
+    /// Field that is an integer of at least this value. You can repeat it
     #[arg(long, value_name = "K=N", value_parser = parse_bound)]
     pub(crate) min: Vec<(String, i64)>,
-    /// Field that is an integer of at most this value; repeatable
+    /// Field that is an integer of at most this value. You can repeat it
     #[arg(long, value_name = "K=N", value_parser = parse_bound)]
     pub(crate) max: Vec<(String, i64)>,
 }
@@ -143,7 +144,7 @@ pub(crate) enum GroupVerb {
     Join {
         /// Name of the group
         group: Name,
-        /// Agent of this node that joins, instead of the node
+        /// Agent on this computer that joins, instead of the computer
         #[arg(long)]
         agent: Option<Name>,
         /// Metadata of the member, as `key=value`
@@ -154,7 +155,7 @@ pub(crate) enum GroupVerb {
     Leave {
         /// Name of the group
         group: Name,
-        /// Agent of this node that leaves, instead of the node
+        /// Agent on this computer that leaves, instead of the computer
         #[arg(long)]
         agent: Option<Name>,
     },
@@ -162,7 +163,7 @@ pub(crate) enum GroupVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NamespaceVerb {
-    /// List all namespaces with names and agents per node
+    /// List all namespaces with names and agents per computer
     Ls,
     /// Choose the backend of a namespace
     Set {
@@ -172,7 +173,7 @@ pub(crate) enum NamespaceVerb {
         #[arg(value_parser = choice::<NameBackend>(BACKENDS))]
         backend: NameBackend,
     },
-    /// Remove every name and agent of a namespace, on every node
+    /// Remove every name and agent of a namespace, on every computer
     Clean {
         /// Name of the namespace
         namespace: String,

@@ -14,133 +14,135 @@ use crate::text::parse_span;
 #[derive(Debug, Args)]
 #[command(
     args_conflicts_with_subcommands = true,
-    after_help = "What the settings file covey.toml in the data folder says holds unless an \
-option says otherwise.\n\nExamples:\n  covey node\n  covey node --profile second\n  \
+    after_help = "Without a command, this runs Covey until you press Ctrl-C. The options \
+override the file covey.toml in the data folder.\n\nExamples:\n  covey node\n  covey node --profile second\n  \
 covey node --name kitchen --label room=kitchen --programs cluster\n  \
 covey node drain kitchen --deadline 5m"
 )]
 pub(crate) struct NodeArgs {
     #[command(subcommand)]
     pub(crate) verb: Option<NodeVerb>,
-    /// Name of the node; default: the previous name, initially the host name
+    /// Name for this computer. Default: its last name in Covey, or its host name
     #[arg(long, value_parser = covey_node::base::options::node_name)]
     pub(crate) name: Option<String>,
-    /// Port of the lobby, for nodes that are not members; 0: any
+    /// Port on which new computers ask to join (0: any free port)
     #[arg(long, value_name = "PORT")]
     pub(crate) lobby_port: Option<u16>,
-    /// Port of the fabric, for members; 0: any
+    /// Port on which the cluster's computers talk to each other (0: any free port)
     #[arg(long, value_name = "PORT")]
     pub(crate) fabric_port: Option<u16>,
-    /// Address of this machine to listen on, repeatable; default: 0.0.0.0 and ::, all of IPv4 and
-    /// all of IPv6
+    /// IP address to listen on. You can repeat it. Default: all IPv4 and IPv6 addresses
     #[arg(long, value_name = "IP")]
     pub(crate) listen: Vec<IpAddr>,
-    /// Port of the panel on loopback; 0: the last one used, initially 4702 or the next free port
+    /// Port for the panel on localhost. With 0, Covey reuses its last port, or takes the first free
+    /// one from 4702
     #[arg(long, value_name = "PORT")]
     pub(crate) control_port: Option<u16>,
-    /// Do not discover nodes by multicast DNS
+    /// Don't look for other computers with mDNS
     #[arg(long)]
     pub(crate) no_mdns: bool,
-    /// Do not discover other instances on this machine
+    /// Don't look for other Covey profiles on this computer
     #[arg(long)]
     pub(crate) no_same_machine: bool,
-    /// Address of a node to dial, as `host`, `host:port` or a multiaddress
+    /// Another computer to connect to, as `host`, `host:port` or a multiaddress
     #[arg(long, value_name = "ADDR")]
     pub(crate) peer: Vec<String>,
-    /// DNS name of nodes, as `name` or `name:port`; SRV records `_covey._tcp.NAME` are followed
+    /// DNS name that points to other computers, as `name` or `name:port`. SRV records at
+    /// `_covey._tcp.NAME` work too
     #[arg(long, value_name = "NAME")]
     pub(crate) dns: Vec<String>,
-    /// File with a join key from `covey node invite --reusable`; alternatively set `COVEY_JOIN_KEY`
+    /// File with a join key from `covey node invite --reusable`. Alternatively set `COVEY_JOIN_KEY`
     #[arg(long, value_name = "FILE")]
     pub(crate) join_key_file: Option<PathBuf>,
-    /// Programs that this node may run
+    /// Whose programs this computer may run
     #[arg(long, value_parser = choice::<ProgramPolicy>(PROGRAMS))]
     pub(crate) programs: Option<ProgramPolicy>,
-    /// Label of this node, as `key=value`
+    /// Label of this computer, as `key=value`
     #[arg(long, value_name = "K=V", value_parser = pair)]
     pub(crate) label: Vec<(String, String)>,
-    /// Weight of this node when agents are placed; other nodes have 10 unless set
+    /// How large a share of the agents this computer gets. The usual weight is 10
     #[arg(long, value_name = "1-255")]
     pub(crate) weight: Option<NonZeroU8>,
-    /// Maximum number of agents on this node
+    /// Maximum number of agents on this computer
     #[arg(long, value_name = "COUNT")]
     pub(crate) max_agents: Option<u32>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct AskArgs {
-    /// Name, id or id prefix of the node, as in `covey node nearby`
+    /// The computer's name or id, as in `covey node nearby`
     #[arg(value_name = "NEARBY")]
     pub(crate) node: String,
-    /// Ask in the terminal whether the codes match, and wait until a person there has answered
+    /// Compare the codes here, and wait until the other computer accepts
     #[arg(long)]
     pub(crate) wait: bool,
-    /// Show what the node would keep and what would be archived; send no request
+    /// Only show what this computer would keep, and what would be archived
     #[arg(long, conflicts_with = "wait")]
-    pub(crate) plan: bool,
+    pub(crate) dry_run: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct JoinArgs {
-    /// Invite link, or `host`, `host:port` or a multiaddress
-    #[arg(required_unless_present = "plan")]
+    /// Invite link, or the other computer's address: `host`, `host:port` or a multiaddress
+    #[arg(required_unless_present = "dry_run")]
     pub(crate) target: Option<String>,
-    /// Show what the node would keep and what would be archived; do not join
+    /// Only show what this computer would keep, and what would be archived
     #[arg(long, conflicts_with = "wait")]
-    pub(crate) plan: bool,
-    /// With an address: ask in the terminal whether the codes match, and wait until a person there
-    /// has answered
+    pub(crate) dry_run: bool,
+    /// When joining by address: compare the codes here, and wait until the other computer accepts
     #[arg(long)]
     pub(crate) wait: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct DrainArgs {
-    /// Name, id or id prefix of the node
+    /// The computer's name or id
     pub(crate) node: String,
-    /// Time for the hand-offs; default: setting `drains.deadline`
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long the agents may take to move. Default: the setting `drains.deadline`
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) deadline: Option<Duration>,
-    /// Go on although only this node has some data
+    /// Continue even if some data exists only on this computer
     #[arg(long)]
     pub(crate) force: bool,
-    /// Time to wait until the agents run elsewhere; 0s: do not wait; default: the deadline plus 2m
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long to wait until the agents run elsewhere (0s: don't wait). Default: the deadline plus
+    /// 2m
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum NodeVerb {
-    /// List the members of the cluster
+    /// List the computers in your cluster
     Ls,
-    /// Show a member of the cluster
+    /// Show details about a computer
     Show {
-        /// Name, id or id prefix of the node; default: this node
+        /// The computer's name or id. Default: this computer
         node: Option<String>,
     },
-    /// List nearby nodes that are not members
+    /// List computers on your network that run Covey, but aren't in your cluster
     Nearby,
     /// List join requests and invites
     Requests,
-    /// Request to join the cluster of a nearby node, or offer a lone node the membership
+    /// Ask to join a nearby computer's cluster, or invite a computer that is on its own
     Ask(AskArgs),
-    /// Withdraw this node's join request
+    /// Withdraw this computer's join request
     Withdraw,
     /// Refuse a join request
     Refuse {
-        /// Name, id or id prefix of the node, or the six digits of its code
+        /// The six-digit code, or the other computer's name or id
         #[arg(value_name = "CODE")]
         node: String,
     },
-    /// Create an invite link that admits one node without a person, or a join key for many
+    /// Create a link that lets a computer join without confirmation
     Invite {
-        /// Role of the new member; default: as for `covey accept`, and worker for a join key
+        /// What the new computer may do. Default: as for `covey accept`, or worker with
+        /// `--reusable`
         #[arg(long, value_parser = choice::<Role>(ROLES))]
         role: Option<Role>,
-        /// Lifetime of the link, at most the setting `invites.max_age`
-        #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+        /// How long the link works, up to the setting `invites.max_age`
+        #[arg(long, value_name = "DURATION", value_parser = parse_span)]
         ttl: Option<Duration>,
-        /// Create a join key, which admits any number of nodes; valid for a day by default
+        /// Create a join key, which any number of computers can use. By default, it works for a day
         #[arg(long)]
         reusable: bool,
     },
@@ -153,87 +155,87 @@ pub(crate) enum NodeVerb {
         #[arg(long, conflicts_with = "id")]
         all: bool,
     },
-    /// Leave the cluster for good and become a cluster of one; `covey join --plan` shows what the
-    /// node keeps
+    /// Take this computer out of the cluster for good. `covey join --dry-run` shows what it keeps
     Leave {
-        /// Go on although data would be lost or stranded
+        /// Continue even if data would be lost or become unreachable
         #[arg(long)]
         force: bool,
     },
-    /// Change the role of a member
+    /// Change what a computer may do
     Role {
-        /// Name, id or id prefix of the member
+        /// The computer's name or id
         node: String,
         /// New role
         #[arg(value_parser = choice::<Role>(ROLES))]
         role: Role,
     },
-    /// Move the agents and all snapshots of a node to the others, then remove it for good
+    /// Move a computer's agents and snapshots to the others, then remove it for good
     ///
-    /// The removal is the last step: a retirement that stops has lost nothing, and can be repeated.
+    /// The computer is removed last. If the command is interrupted, you can safely run it again.
     Retire {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         node: String,
-        /// Show what would move and what prevents the retirement; change nothing
+        /// Only show what would move, and what is in the way
         #[arg(long)]
-        plan: bool,
+        dry_run: bool,
     },
-    /// Remove a node from the cluster for good
+    /// Remove a computer from the cluster for good
     Revoke {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         node: String,
         /// The computer is lost or stolen: remove it at once, revoke all invites and join keys, and
         /// list what it held
         #[arg(long)]
         lost: bool,
-        /// Go on although data would be lost or stranded
+        /// Continue even if data would be lost or become unreachable
         #[arg(long)]
         force: bool,
     },
-    /// List the secrets, data, logs and admitted members that a thief of a node would get
+    /// Show which secrets, data and logs a thief would find on a computer, and which computers it
+    /// let in
     Exposure {
-        /// Name, id or id prefix of a member, or the whole id of a removed one
+        /// The computer's name or id. For a removed computer, give its full id
         node: String,
     },
-    /// Accept a member as the successor of admins that are lost for good, or show who awaits that
+    /// Choose a new admin after all admins are lost, or show who is waiting to become one
     ///
-    /// Name the same member on that member first, and then on every other one: it is an admin only
-    /// where it was accepted.
+    /// Run this on the new admin first, and then on every other computer, each time with the new
+    /// admin's name.
     Successor {
-        /// Name, id or id prefix of the member
+        /// The computer's name or id
         node: Option<String>,
-        /// Confirm that the member gets all rights over this node
+        /// Confirm that the other computer gets full control of this one
         #[arg(long, requires = "node")]
         yes: bool,
     },
-    /// Replace the access token of this node; browsers and programs with the old one lose access
+    /// Replace this computer's access token, which signs out all browsers and programs that use it
     ///
-    /// Commands that wait, such as `covey run`, end. `covey open` opens the panel with the new token.
+    /// Waiting commands, such as `covey run`, are stopped. Use `covey open` to sign in again.
     ReplaceToken,
-    /// Set whose programs this node runs
+    /// Choose whose programs this computer runs
     Allow {
-        /// `own`: started by this node's user; `cluster`: started by any operator
+        /// Whose programs to run
         #[arg(long, value_parser = choice::<ProgramPolicy>(PROGRAMS))]
         programs: ProgramPolicy,
     },
-    /// Declare this computer portable or fixed
+    /// Tell Covey whether this computer leaves the house, like a laptop
     Portable {
         /// `auto`: portable if it has a battery
         #[arg(value_enum, default_value = "on")]
         choice: PortableChoice,
     },
-    /// Name the current network as a home of this computer
+    /// Mark the current network as this computer's home network
     Home {
         /// Forget the network instead
         #[arg(long)]
         forget: bool,
     },
-    /// Rename this node
+    /// Rename this computer
     Rename {
         /// New name, 1 to 40 characters
         name: String,
     },
-    /// Replace the labels of this node, which agents can require
+    /// Replace this computer's labels. You can use labels to choose where agents run
     Label {
         /// Labels as `key=value`
         #[arg(value_parser = pair, required_unless_present = "none")]
@@ -242,56 +244,56 @@ pub(crate) enum NodeVerb {
         #[arg(long, conflicts_with = "labels")]
         none: bool,
     },
-    /// Cordon a node: place no further agents on it
+    /// Keep new agents off a computer
     Cordon {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         node: String,
     },
-    /// Allow agents on a node again; ends its drain
+    /// Let a computer run agents again, after `cordon` or `drain`
     Uncordon {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         node: String,
     },
-    /// Drain a node: move its agents away, and stop the remaining ones at the deadline
+    /// Move all agents off a computer. Those that haven't moved by the deadline are stopped
     Drain(DrainArgs),
-    /// Send a wake-up signal to a computer that sleeps or is off
+    /// Wake a computer with Wake-on-LAN
     Wake {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         node: String,
     },
-    /// Freeze placement: running agents stay on their nodes, even if those are lost
+    /// Pause failover: agents stay on their computers, even if those go offline
     Freeze,
-    /// Resume the placement of agents
+    /// Turn failover back on
     Unfreeze,
-    /// Print the newest log lines of a node
+    /// Print Covey's own log
     Logs {
-        /// Name, id or id prefix of the node; default: this node
+        /// The computer's name or id. Default: this computer
         node: Option<String>,
-        /// Number of lines, at most 1,000
+        /// Number of lines, up to 1,000
         #[arg(long, short = 'n', visible_alias = "tail", default_value_t = 50)]
         lines: u32,
         /// Print only lines that contain this text, regardless of case
         #[arg(long)]
         search: Option<String>,
     },
-    /// Show where the agents of a node would run if the node were lost
+    /// Show where a computer's agents would go if it failed
     WhatIf {
-        /// Name, id or id prefix of the node
+        /// The computer's name or id
         node: String,
     },
-    /// Rebalance agents over the nodes
+    /// Spread the agents evenly over your computers
     Rebalance {
         #[command(subcommand)]
         verb: RebalanceVerb,
     },
-    /// Repair the data folder of a node that is not running
+    /// Repair Covey's data folder, while Covey is stopped
     Store {
         #[command(subcommand)]
         verb: StoreVerb,
     },
-    /// Stop the node; its agents move to other nodes
+    /// Stop Covey on this computer. Its agents move to other computers if they can
     Stop {
-        /// Go on although data would be lost or stranded
+        /// Continue even if data would be lost or become unreachable
         #[arg(long)]
         force: bool,
     },
@@ -308,17 +310,17 @@ pub(crate) enum PortableChoice {
 pub(crate) enum RebalanceVerb {
     /// Show the moves that would balance the cluster
     Preview,
-    /// Start these moves, one per interval
+    /// Start the moves that `preview` shows, one after another
     Start {
-        /// Time between two moves; default: 500ms
-        #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+        /// Time between two moves. Default: 500ms
+        #[arg(long, value_name = "DURATION", value_parser = parse_span)]
         interval: Option<Duration>,
     },
-    /// Start no further move until `resume`
+    /// Pause the moves until you run `resume`
     Pause,
-    /// Resume a paused plan
+    /// Continue after a pause
     Resume,
-    /// Start no further move and discard the plan
+    /// Cancel the moves that haven't started
     Abort,
     /// Show the progress of the planned moves
     Status,
@@ -326,19 +328,18 @@ pub(crate) enum RebalanceVerb {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreVerb {
-    /// Quarantine a damaged database; the next start creates an empty one
+    /// Set a damaged database aside, so that Covey starts with an empty one
     ///
-    /// Other members refill it, if there are any.
-    /// Data that only this node held is lost: its local variables, and events that no other node
-    /// has.
+    /// Your other computers, if you have any, fill it again. You lose what only this computer had:
+    /// its local variables, and some events.
     Quarantine,
-    /// Go back to this version of Covey after a later one has changed the format of the stores
+    /// Go back to this version of Covey, after a newer version converted its databases
     ///
-    /// Moves the database and the Raft store to a folder beside them. After the next start, the other
-    /// members refill both, so they must be running. Data folders of agents stay.
-    /// The node loses its local variables, and events that no other node has.
+    /// This sets the databases aside. Your other computers must be running, because they fill them
+    /// again at the next start. Your agents' data is kept. You lose this computer's local
+    /// variables, and events that no other computer has.
     Refill {
-        /// Confirm that the other members run, and have a majority without this node
+        /// Confirm that the other computers are running, and have a majority without this one
         #[arg(long)]
         yes: bool,
     },

@@ -4,19 +4,19 @@ use clap::Subcommand;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProblemVerb {
-    /// List the open problems, also the dismissed ones
+    /// List current problems, including dismissed ones
     Ls,
-    /// Stop counting and notifying a problem until it has ended
+    /// Silence a problem for as long as it lasts
     Dismiss {
-        /// Any part of the problem's sentence
+        /// A few words from the problem's text
         words: String,
         /// Also dismiss it whenever it comes back
         #[arg(long)]
         always: bool,
     },
-    /// Take back the dismissal of a problem
+    /// Show a dismissed problem again
     Restore {
-        /// Any part of the problem's sentence
+        /// A few words from the problem's text
         words: String,
     },
     /// List the limits at which a measured value becomes a problem

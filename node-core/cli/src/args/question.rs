@@ -10,7 +10,7 @@ use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum QuestionVerb {
-    /// Ask people, and print the answer; exit code 1 after a rejection, 4 without an answer
+    /// Ask people, and print the answer. Exits with 1 if they reject, and with 4 if nobody answers
     Ask(Box<QuestionArgs>),
     /// Answer a question, or cast your vote in a session
     Answer {
@@ -31,7 +31,7 @@ pub(crate) enum QuestionVerb {
 pub(crate) struct QuestionArgs {
     /// Text of the question
     pub(crate) question: String,
-    /// Option to choose from, instead of an approval; repeated for each option
+    /// Offer this choice instead of approve and reject. Repeat it for each choice
     #[arg(long = "option", value_name = "TEXT")]
     pub(crate) options: Vec<String>,
     /// Form to fill in: JSON Schema of an object with texts, numbers and booleans
@@ -40,16 +40,16 @@ pub(crate) struct QuestionArgs {
     /// Answer that counts if nobody answers in time
     #[arg(long, value_name = "ANSWER")]
     pub(crate) default: Option<String>,
-    /// Time for an answer
-    #[arg(long, value_name = "SPAN", default_value = "1h", value_parser = parse_span)]
+    /// How long to wait for an answer
+    #[arg(long, value_name = "DURATION", default_value = "1h", value_parser = parse_span)]
     pub(crate) timeout: Duration,
-    /// Computer whose user may answer; default: any computer
+    /// Computer whose user may answer. Default: any computer
     #[arg(long, value_name = "NODE")]
     pub(crate) to: Option<String>,
-    /// Least role of the computers whose users may answer; default: operator, or worker with `--to`
+    /// Lowest role that may answer. Default: operator, or worker with `--to`
     #[arg(long, value_parser = choice::<Role>(ROLES))]
     pub(crate) role: Option<Role>,
-    /// Idempotency key: a repeated question returns the answer to the first one
+    /// Make retries safe: asking again with this key returns the first answer
     #[arg(long)]
     pub(crate) key: Option<String>,
 }

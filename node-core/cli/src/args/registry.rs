@@ -8,10 +8,10 @@ pub(crate) enum RegistryVerb {
     #[command(after_help = "Examples:\n  covey registry login ghcr.io\n  \
         covey registry login ghcr.io --user ada < token.txt")]
     Login {
-        /// Host of the registry; docker.io for Docker Hub
+        /// Host of the registry. Docker.io for Docker Hub
         registry: String,
-        /// User whose password you type, or pass on standard input; default: the login that
-        /// `docker login` has stored for you
+        /// Your user name. You then type the password, or pass it on standard input. Default: the
+        /// login from `docker login`
         #[arg(long, short)]
         user: Option<String>,
     },

@@ -10,11 +10,11 @@ use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReservationVerb {
-    /// List present, future and recently ended reservations
+    /// List current, future and recent reservations
     Ls,
-    /// Give up your reservation; of time that you paid for, half of the rest is refunded
+    /// Give up your reservation. If you paid, you get half the price of the remaining time back
     Release {
-        /// Number of a reservation, or a computer or model for all your time there
+        /// Reservation number. Or give a computer or model, to release all your time on it
         reservation: String,
     },
 }
@@ -31,13 +31,14 @@ pub(crate) struct ReserveArgs {
     /// Model to reserve instead, on all computers
     #[arg(long, value_name = "MODEL", group = "target")]
     pub(crate) model: Option<String>,
-    /// Length of the reservation
-    #[arg(long = "for", value_name = "SPAN", value_parser = parse_span)]
+    /// How long you need it
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_span)]
     pub(crate) length: Duration,
-    /// Start: `18:00`, `2027-01-31 18:00`, or a span from now such as `2h`; default: now
+    /// When to start: `18:00`, `2027-01-31 18:00`, or `2h` from now. Default: now
     #[arg(long = "at", value_name = "TIME")]
     pub(crate) start: Option<String>,
-    /// Your bid if someone holds the time; if someone wants it later, Covey bids up to this for you
+    /// Your bid if the time is taken. If someone wants your time later, Covey bids up to this
+    /// amount for you
     #[arg(long, value_name = "CREDITS", value_parser = credits)]
     pub(crate) bid: Option<Credits>,
 }

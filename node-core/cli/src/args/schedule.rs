@@ -13,7 +13,7 @@ use super::{
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ScheduleVerb {
-    /// Run a command at planned times, on one computer each time
+    /// Run a command at set times, on one computer each time
     Add(Box<ScheduleArgs>),
     /// List schedules with their next and latest runs
     Ls,
@@ -22,12 +22,12 @@ pub(crate) enum ScheduleVerb {
         /// Name of the schedule
         name: Name,
     },
-    /// Remove a schedule; its current run continues
+    /// Remove a schedule. Its current run continues
     Rm {
         /// Name of the schedule
         name: Name,
     },
-    /// Start a run now, besides the planned times
+    /// Start an extra run now
     Run {
         /// Name of the schedule
         name: Name,
@@ -45,28 +45,28 @@ pub(crate) struct ScheduleArgs {
     /// Cron line: minute, hour, day of the month, month, day of the week; `@hourly`, `@daily`,
     /// `@weekly` and `@monthly` work, too
     pub(crate) cron: String,
-    /// Time zone, such as Europe/Berlin; default: the one in `TZ`, or that of this computer
+    /// Time zone, such as Europe/Berlin. Default: the one in `TZ`, or that of this computer
     #[arg(long, value_name = "ZONE")]
     pub(crate) tz: Option<String>,
-    /// Rule for runs that no computer could start at their time
+    /// What to do if no computer could start a run on time
     #[arg(long, value_parser = choice::<MissedRule>(MISSED_RULES), default_value = "run")]
     pub(crate) missed: MissedRule,
-    /// Rule for runs whose predecessor has not ended
+    /// What to do if the previous run is still going
     #[arg(long, value_parser = choice::<OverlapRule>(OVERLAP_RULES), default_value = "skip")]
     pub(crate) overlap: OverlapRule,
-    /// Rule for the computer without a majority, when the other of two is lost
+    /// With two computers: what the one without a majority does while the other is offline
     #[arg(long, value_parser = choice::<AloneRule>(ALONE_RULES), default_value = "run")]
     pub(crate) alone: AloneRule,
-    /// Change the existing schedule of this name, which keeps its runs
+    /// Update the schedule if it exists already. Its history is kept
     #[arg(long)]
     pub(crate) replace: bool,
-    /// Files and folders to send along; their paths in the current folder stay the same
+    /// Files and folders that the command needs. They keep their relative paths
     #[arg(long, value_name = "PATH", num_args = 1..)]
     pub(crate) send: Vec<PathBuf>,
     #[command(flatten)]
     pub(crate) job: JobArgs,
-    /// Submit a task for an agent with this capability: COMMAND is then the method, followed by its
-    /// parameters as JSON
+    /// Queue a task for an agent with this capability. COMMAND is then the method and its JSON
+    /// parameters
     #[arg(long, value_name = "CAPABILITY")]
     #[arg(conflicts_with_all = ["send", "on", "needs", "env", "secret", "confine"])]
     pub(crate) cap: Vec<String>,

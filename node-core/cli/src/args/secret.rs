@@ -11,18 +11,18 @@ pub(crate) enum SecretVerb {
     Set {
         /// Name of the secret, and of the environment variable
         name: SecretName,
-        /// Nodes that may read the secret besides its owner; default: the present readers, or all
+        /// Computers that may read the secret besides its owner. Default: unchanged, or all
         /// operators and admins for a new secret
         #[arg(long = "for", value_name = "NODE", value_delimiter = ',')]
         readers: Vec<String>,
     },
-    /// Choose the nodes that may read a secret
+    /// Choose the computers that may read a secret
     #[command(after_help = "Examples:\n  covey secret share API_TOKEN --for desktop,pi\n  \
         covey secret share API_TOKEN --operators")]
     Share {
         /// Name of the secret
         name: SecretName,
-        /// Nodes that may read the secret besides its owner
+        /// Computers that may read the secret besides its owner
         #[arg(
             long = "for",
             value_name = "NODE",
@@ -30,11 +30,11 @@ pub(crate) enum SecretVerb {
             required_unless_present = "operators"
         )]
         readers: Vec<String>,
-        /// Let all operators and admins read the secret, also those that join later
+        /// Let all operators and admins read the secret, including those that join later
         #[arg(long, conflicts_with = "readers")]
         operators: bool,
     },
-    /// Give a secret the value from before its last change
+    /// Go back to a secret's previous value
     Revert {
         /// Name of the secret
         name: SecretName,

@@ -25,7 +25,7 @@ For other kinds of sessions, see `covey session protocols`.";
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SessionVerb {
-    /// Start a vote or another session; if people take part, they decide and the others advise
+    /// Start a vote or another session. If people take part, they decide and the others advise
     #[command(after_help = USES)]
     Start(Box<SessionArgs>),
     /// List running and recent sessions
@@ -35,20 +35,21 @@ pub(crate) enum SessionVerb {
         /// Number of the session
         session: u64,
     },
-    /// Print the whole subject of a session
+    /// Print the full text that a session is about
     Subject {
         /// Number of the session
         session: u64,
     },
-    /// Wait until a session ends; exit code 1 after a rejection or without a decision, 4 if it still runs
+    /// Wait for a session's result. Exits with 1 after a rejection or without a decision, and with
+    /// 4 if it is still running
     Wait {
         /// Number of the session
         session: u64,
-        /// Time to wait
-        #[arg(long, value_name = "SPAN", default_value = "1m", value_parser = parse_span)]
+        /// How long to wait
+        #[arg(long, value_name = "DURATION", default_value = "1m", value_parser = parse_span)]
         timeout: Duration,
     },
-    /// Send a message to a session as an agent of this node
+    /// Send a message to a session as an agent on this computer
     Say {
         /// Number of the session
         session: u64,
@@ -66,7 +67,7 @@ pub(crate) enum SessionVerb {
         #[arg(default_value = "")]
         reason: String,
     },
-    /// Rate the result of a participant; determines its later weights
+    /// Rate a participant's result. This changes how much its later answers count
     Assess {
         /// Number of the session
         session: u64,
@@ -79,7 +80,7 @@ pub(crate) enum SessionVerb {
         #[arg(long)]
         efficiency: u8,
     },
-    /// List the protocols and their options
+    /// List the kinds of sessions and their options
     Protocols,
 }
 
@@ -87,12 +88,12 @@ pub(crate) enum SessionVerb {
 pub(crate) struct SessionArgs {
     /// Kind of session: `vote`, or another one from `covey session protocols`
     pub(crate) protocol: String,
-    /// Subject of the session; a file or standard input is appended
+    /// What the session is about. Text from `--file` or standard input is added
     #[arg(long, value_name = "TEXT", default_value = "")]
     pub(crate) about: String,
     #[command(flatten)]
     pub(crate) input: SubjectArgs,
-    /// Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`; a
+    /// Participants: the name of an agent, `model:NAME`, `person:COMPUTER` or `person:anyone`. A
     /// model may be listed several times
     #[arg(
         long,
@@ -101,10 +102,10 @@ pub(crate) struct SessionArgs {
         required_unless_present = "cap"
     )]
     pub(crate) with: Option<Vec<String>>,
-    /// All agents with this capability take part; if repeated, with all of them
+    /// Invite all agents with this capability. Repeat it to require several
     #[arg(long, value_name = "CAPABILITY", conflicts_with = "with", help_heading = "Advanced")]
     pub(crate) cap: Option<Vec<String>>,
-    /// Option of the protocol; see `covey session protocols`
+    /// Option of the protocol. See `covey session protocols`
     #[arg(short, long = "option", value_name = "NAME=VALUE", value_parser = pair)]
     pub(crate) options: Vec<(String, String)>,
     /// Substitutes for participants that fail
@@ -113,33 +114,33 @@ pub(crate) struct SessionArgs {
     /// Abort the session when a participant fails
     #[arg(long, conflicts_with = "spares", help_heading = "Advanced")]
     pub(crate) abort: bool,
-    /// Time to answer; default: 1h with people, 5m with models, and else 10s
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// Time to answer. Default: 1h with people, 5m with models, otherwise 10s
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) answer: Option<Duration>,
     /// Deadline for the session
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, help_heading = "Advanced")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, help_heading = "Advanced")]
     pub(crate) time: Option<Duration>,
-    /// Quorum: percentage of participants that must answer
+    /// Percentage of the participants that must answer
     #[arg(long, value_name = "PERCENT", help_heading = "Advanced")]
     pub(crate) quorum: Option<u8>,
     /// Maximum number of messages sent and received
     #[arg(long, value_name = "COUNT", help_heading = "Advanced")]
     pub(crate) messages: Option<u32>,
-    /// Priority when session slots are scarce
+    /// Priority when many sessions run at once
     #[arg(
         long,
         value_parser = choice::<SessionPriority>(SESSION_PRIORITIES),
         default_value = "normal", help_heading = "Advanced")]
     pub(crate) priority: SessionPriority,
-    /// Domain of knowledge, for the weights of participants
+    /// Field of knowledge, which affects how much each participant's answer counts
     #[arg(long, value_name = "NAME", help_heading = "Advanced")]
     pub(crate) domain: Option<Name>,
     /// Tag for searches
     #[arg(long = "tag", value_name = "WORD", help_heading = "Advanced")]
     pub(crate) tags: Vec<String>,
-    /// Time to wait for the end of the session; the exit code is that of `covey session wait`;
-    /// default: until the end with people, a file or standard input, and else 0s
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long to wait for the result, as with `covey session wait`. By default, Covey waits only
+    /// if people take part, or if you pass a file or standard input
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }
 
@@ -149,7 +150,7 @@ pub(crate) struct SubjectArgs {
     /// Text file to append, instead of standard input
     #[arg(long, value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
-    /// Leave standard input unread, as in a loop that reads it
+    /// Don't read standard input, for example in a `while read` loop
     #[arg(long, short, conflicts_with = "file")]
     pub(crate) no_input: bool,
 }
@@ -159,23 +160,23 @@ pub(crate) struct SubjectArgs {
   covey ask 'Which planet is the largest?'
   git diff | covey ask 'Does this patch change the API? Yes or no.' --model qwen3,gemma3
 
-Standard output gets the answer of the majority. The exit code is 1 without a majority.")]
+Exits with 1 if no answer has a majority.")]
 pub(crate) struct AskModelsArgs {
-    /// Question with a short answer; a file or standard input is appended
+    /// A question with a short answer. Text from `--file` or standard input is added
     #[arg(default_value = "", hide_default_value = true)]
     pub(crate) question: String,
     #[command(flatten)]
     pub(crate) input: SubjectArgs,
-    /// Models to ask; default: one chat model of each computer, and no hosted API
+    /// Models to ask. Default: one chat model of each computer, and no hosted API
     #[arg(long = "model", short, value_name = "MODEL", value_delimiter = ',')]
     pub(crate) models: Vec<String>,
-    /// Number of answers, at most 8; default: one for each of several models, and else 5
+    /// Number of answers, up to 8. Default: one per model, or 5 from a single model
     #[arg(long, value_name = "COUNT")]
     pub(crate) answers: Option<u8>,
-    /// Wait for all answers, also once the majority is certain
+    /// Wait for all answers, even when the majority is already clear
     #[arg(long)]
     pub(crate) all: bool,
-    /// Time for the answers; default: 5m
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long the models may take. Default: 5m
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
 }

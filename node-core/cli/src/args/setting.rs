@@ -5,18 +5,18 @@ use covey_types::Name;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SettingVerb {
-    /// List all settings with their values on this node and the layer that defines them
+    /// List all settings, their values on this computer, and where each value comes from
     Ls {
         /// Only settings with this text in the key or description
         #[arg(default_value = "")]
         text: String,
     },
-    /// Show a setting: its value, every layer that sets it, and the author
+    /// Show a setting's value, where it is set, and who set it
     Get {
         /// Key of the setting
         key: Name,
     },
-    /// Change settings in one transaction, without a restart
+    /// Change one or more settings, without a restart
     #[command(after_help = "Examples:\n  covey setting set log.level=debug\n  \
         covey setting set logs.lines=200 --node kitchen\n  \
         covey setting set voters.absence=2m --queue")]
@@ -27,7 +27,7 @@ pub(crate) enum SettingVerb {
         #[command(flatten)]
         how: ChangeArgs,
     },
-    /// Unset settings
+    /// Remove the values that you set
     Unset {
         /// Keys of the settings
         #[arg(required = true)]
@@ -44,25 +44,25 @@ pub(crate) enum SettingVerb {
         /// Second version
         to: u64,
     },
-    /// Restore all settings of a version in one transaction
+    /// Put all settings back to an earlier version
     Rollback {
         /// Version to restore; 0: before the first change
         to: u64,
         #[command(flatten)]
         if_at: IfArgs,
     },
-    /// Unset all settings of the cluster in one transaction
+    /// Put all of the cluster's settings back to their defaults
     Reset {
         #[command(flatten)]
         if_at: IfArgs,
     },
     /// Print each change as it happens, in order, until Ctrl-C
     Watch {
-        /// Start after this version; default: only new changes
+        /// Start after this version. Default: only new changes
         #[arg(long, value_name = "VERSION")]
         after: Option<u64>,
     },
-    /// Withdraw a change that is queued for a majority
+    /// Cancel a change that you made with `--queue`
     Withdraw {
         /// Id of the change, from `covey setting ls`
         id: String,
@@ -72,10 +72,10 @@ pub(crate) enum SettingVerb {
 /// Layer and conditions of a change.
 #[derive(Debug, Args)]
 pub(crate) struct ChangeArgs {
-    /// Only for this node, instead of the cluster: its name, id or id prefix
+    /// Change it for one computer only
     #[arg(long, value_name = "NODE", conflicts_with = "here")]
     pub(crate) node: Option<String>,
-    /// Only on this running node, until it stops
+    /// Change it on this computer only, until Covey stops
     #[arg(long, conflicts_with_all = ["expect", "queue"])]
     pub(crate) here: bool,
     #[command(flatten)]
@@ -88,7 +88,7 @@ pub(crate) struct IfArgs {
     /// Only if the settings are at this version
     #[arg(long, value_name = "VERSION")]
     pub(crate) expect: Option<u64>,
-    /// Without a majority: queue the change at this node, for at most ten minutes
+    /// If too few computers are online, keep trying for up to ten minutes
     #[arg(long)]
     pub(crate) queue: bool,
 }

@@ -3,28 +3,29 @@
 use clap::{Args, Subcommand};
 use covey_types::Name;
 
+use super::ImportConsent;
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum StackTextVerb {
-    /// Print the compose text of a stack
+    /// Print a stack's compose file
     Cat {
         #[command(flatten)]
         text: TextSelector,
-        /// Number of an earlier version, from `covey agent history`
+        /// Number of an earlier version, from `covey history`
         #[arg(value_name = "VERSION")]
         number: Option<u32>,
     },
-    /// Edit the compose text of a stack in $EDITOR, and apply it
+    /// Edit a stack's compose file in $EDITOR, and apply it
     Edit {
         #[command(flatten)]
         text: TextSelector,
-        /// Also undo the changes that other commands made outside the text
+        /// Also undo changes that were made outside the compose file, such as by `covey agent set`
         #[arg(long)]
         reset: bool,
-        /// Apply the change without a question
-        #[arg(long, short)]
-        yes: bool,
+        #[command(flatten)]
+        consent: ImportConsent,
     },
-    /// List the variables of a stack, or change some; the others keep their values
+    /// List or change a stack's variables
     Env {
         #[command(flatten)]
         text: TextSelector,
@@ -34,23 +35,22 @@ pub(crate) enum StackTextVerb {
         /// Variable to remove
         #[arg(long, value_name = "NAME")]
         unset: Vec<String>,
-        /// Apply the change without a question
-        #[arg(long, short)]
-        yes: bool,
+        #[command(flatten)]
+        consent: ImportConsent,
     },
-    /// Show how the text that runs (+) differs from its file (-), or from an earlier version
+    /// Compare what runs (+) with your original compose file (-), or with an earlier version
     Diff {
         /// Name of the stack
         stack: Name,
-        /// Number of an earlier version, from `covey agent history`
+        /// Number of an earlier version, from `covey history`
         #[arg(value_name = "VERSION")]
         number: Option<u32>,
     },
-    /// Update a stack from the file that it came from
+    /// Update a stack from your original compose file
     Load(FileTransfer),
-    /// Overwrite the file that a stack came from with the text that runs
+    /// Overwrite your original compose file with the version that runs
     Save(FileTransfer),
-    /// Put the folders of a stack on this computer, after its own computer was removed
+    /// Put a stack's folders on this computer, after you removed its original computer
     Home(FileTransfer),
     /// Cancel an adoption or an update that is still copying data
     Cancel {
@@ -74,7 +74,6 @@ pub(crate) struct TextSelector {
 pub(crate) struct FileTransfer {
     /// Name of the stack
     pub(crate) stack: Name,
-    /// Proceed without a question
-    #[arg(long, short)]
-    pub(crate) yes: bool,
+    #[command(flatten)]
+    pub(crate) consent: ImportConsent,
 }

@@ -33,17 +33,17 @@ pub(crate) enum TaskVerb {
         /// Only tasks in this state
         #[arg(long, value_parser = choice::<TaskPhase>(TASK_PHASES))]
         state: Option<TaskPhase>,
-        /// Maximum number of tasks, at most 1,000
+        /// Maximum number of tasks, up to 1,000
         #[arg(long, default_value_t = 20)]
         limit: u32,
     },
-    /// Wait until tasks end; exit code 1 if any was not done
+    /// Wait for tasks to finish. Exits with 1 unless all succeed
     Wait {
         /// Numbers of the tasks
         #[arg(required = true)]
         tasks: Vec<u64>,
-        /// Time to wait, at most ten minutes
-        #[arg(long, value_name = "SPAN", value_parser = parse_span, default_value = "10m")]
+        /// How long to wait, up to ten minutes
+        #[arg(long, value_name = "DURATION", value_parser = parse_span, default_value = "10m")]
         timeout: Duration,
     },
     /// Cancel open tasks
@@ -66,64 +66,63 @@ pub(crate) struct SubmitArgs {
     /// Parameters as JSON: an object or a list
     #[arg(default_value = "null", value_parser = json)]
     pub(crate) params: serde_json::Value,
-    /// Required capability of the agent; if repeated, all are required
+    /// Capability that the agent needs. Repeat it to require several
     #[arg(long, value_name = "CAPABILITY", required = true)]
     pub(crate) cap: Vec<String>,
     /// Priority in the queue
     #[arg(long, value_parser = choice::<TaskPriority>(TASK_PRIORITIES), default_value = "normal")]
     pub(crate) priority: TaskPriority,
-    /// Time until an unfinished task expires; default: never
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// Time until an unfinished task expires. Default: never
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) expires: Option<Duration>,
-    /// Maximum duration of one attempt, from its start by the agent, at most 30 days; default: two
-    /// minutes
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long one attempt may run, up to 30 days. Default: 2m
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
-    /// Number of attempts that may end without a response or with their agent; default: five
+    /// How often to try if the agent stops or doesn't respond. Default: 5
     #[arg(long)]
     pub(crate) attempts: Option<u32>,
-    /// Idempotency key: submitting again under the same key within ten minutes, or while the task
-    /// is open, returns the same task
+    /// Make retries safe: this key returns the same task while it is unfinished, or within ten
+    /// minutes
     #[arg(long, conflicts_with = "times")]
     pub(crate) key: Option<String>,
-    /// Maximum price in credits; requires the strategy 'auction' for the queue
+    /// Maximum price in credits. Requires the strategy 'auction' for the queue
     #[arg(long, value_name = "CREDITS", value_parser = credits)]
     pub(crate) pay: Option<Credits>,
-    /// JSON Schema that the response must match; otherwise the task is tried again while attempts
+    /// JSON Schema that the response must match. Otherwise the task is tried again while attempts
     /// are left
     #[arg(long, value_name = "SCHEMA", value_parser = json)]
     pub(crate) check: Option<serde_json::Value>,
-    /// Number of identical tasks, at most 1,000
+    /// Number of identical tasks, up to 1,000
     #[arg(long, default_value_t = 1)]
     pub(crate) times: u32,
-    /// Wait until all tasks end, at most ten minutes
+    /// Wait until all tasks end, up to ten minutes
     #[arg(long)]
     pub(crate) wait: bool,
-    /// Caller of the task
+    /// Name to submit the task under
     #[arg(long, value_name = "NAME")]
     pub(crate) session: Option<Name>,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum BalancerVerb {
-    /// Simulate a burst of tasks under current loads, compared with the current strategy
+    /// Simulate how another strategy would spread a burst of tasks
     Preview {
         /// Strategy to simulate
         #[arg(value_parser = parse_strategy)]
         strategy: StrategyKind,
-        /// Required capability of the tasks; if repeated, all are required
+        /// Capability that the tasks need. Repeat it to require several
         #[arg(long, value_name = "CAPABILITY", required = true)]
         cap: Vec<String>,
         /// Number of tasks
         #[arg(long)]
         burst: Option<u32>,
     },
-    /// Choose the strategy by which agents are selected
+    /// Choose how agents are picked for tasks
     Set {
         /// Strategy, from `covey balancer`
         #[arg(value_parser = parse_strategy)]
         strategy: StrategyKind,
-        /// Only for one queue: its capabilities joined by '+'; default: all queues without a
+        /// Only for one queue: its capabilities joined by '+'. Default: all queues without a
         /// strategy
         #[arg(long)]
         queue: Option<Queue>,

@@ -7,15 +7,15 @@ use covey_types::Name;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WorkflowVerb {
-    /// Start the workflow of a file in YAML or JSON; it continues without this computer
+    /// Start a workflow from a YAML or JSON file. It continues even if this computer goes offline
     Start {
         /// File with the name and the steps
         file: PathBuf,
-        /// Print the steps as they end; the exit code is 1 if the workflow fails
+        /// Print each step when it is done. Exits with 1 if the workflow fails
         #[arg(long)]
         wait: bool,
     },
-    /// List running workflows and the latest ended ones
+    /// List running and recent workflows
     Ls,
     /// Show the steps of a workflow
     Show {

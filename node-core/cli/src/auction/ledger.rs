@@ -1,8 +1,11 @@
 //! Implements `covey ledger`.
 //!
 //! The ledger keeps the credits of users and agents. A *posting* moves credits between accounts, a
-//! *hold* reserves credits until they are captured or released, and an *allowance* issues credits
-//! at regular intervals.
+//! *hold* reserves credits until they are captured (paid out) or released, and an *allowance*
+//! issues credits at regular intervals.
+//!
+//! In the requests, `key` is an optional idempotency key, and `stale` permits an answer from the
+//! node's own copy of the state, which may lag behind.
 
 use covey_cluster_logic::market::ledger::{PostingView, csv};
 use covey_node::control::{
@@ -29,7 +32,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             out.result(&accounts, || tables::accounts(&accounts, &names));
         }
         LedgerVerb::Statement { account, limit } => {
-            print_statement(client, out, account, limit).await?
+            print_statement(client, out, account, limit).await?;
         }
         LedgerVerb::Issue { to, amount } => {
             let to = resolve_account(client, to).await?;
@@ -74,7 +77,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
         }
         LedgerVerb::Audit => audit(client, out).await?,
         LedgerVerb::Export { format } => {
-            export(client, out, LedgerFormat::of(format, out.json)).await?
+            export(client, out, LedgerFormat::of(format, out.json)).await?;
         }
     }
 
@@ -115,15 +118,16 @@ async fn audit(client: &Client, out: &Out) -> CliResult<()> {
 async fn export(client: &Client, out: &Out, format: LedgerFormat) -> CliResult<()> {
     const PAGE_SIZE: u32 = 5_000;
 
+    // Number of the last posting that was printed.
     let mut after = 0;
     let mut with_header = true;
     loop {
         let page = client.request(&ExportLedger { after, limit: Some(PAGE_SIZE) }).await?;
-        let Some(last) = page.last() else { return Ok(()) };
-        after = last.posting;
-
         print_page(out, format, &page, with_header);
         with_header = false;
+
+        let Some(last) = page.last() else { return Ok(()) };
+        after = last.posting;
         if out.closed() {
             return Ok(());
         }
@@ -137,7 +141,8 @@ fn print_page(out: &Out, format: LedgerFormat, page: &[PostingView], with_header
             let table = csv(page);
             let skipped_lines = if with_header { 0 } else { 1 };
 
-            // `lines` strips the CRLF of each CSV row, and `Out::text` adds only the LF.
+            // CSV rows end in CRLF. `lines` strips both, and `Out::text` adds only the LF, so we
+            // put the CR back.
             for line in table.lines().skip(skipped_lines) {
                 out.text(&format!("{line}\r"));
             }

@@ -31,6 +31,7 @@ use crate::{
 pub(crate) async fn run(client: &Client, out: &Out, verb: ReservationVerb) -> CliResult<()> {
     match verb {
         ReservationVerb::Ls => {
+            // `stale` accepts the node's own copy of the state, which is good enough for a listing.
             let reservations = client.request(&ListReservations { stale: true }).await?;
             let names = node::names_for(client, out).await?;
             out.result(&reservations, || list(&reservations, &names));
@@ -78,6 +79,7 @@ fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option
     let Some(Account::Owner(leader)) = view.leader else { return None };
     let number = view.auction;
     let min_bid = view.min_bid?;
+    // The lowest acceptable bid is one credit above the leading one.
     let price = min_bid.saturating_sub(Credits::ONE);
 
     let target = target_name(&lot.target, names);
@@ -95,8 +97,8 @@ fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option
     ))
 }
 
-/// Returns the numbers of the reservations that `text` selects. `text` is either a number, or a
-/// computer or model, which selects all current reservations that the user has of it.
+/// Returns the numbers of the reservations that `text` selects. A number selects that reservation.
+/// The name of a computer or model selects all of the user's current reservations for it.
 async fn select(client: &Client, text: &str) -> CliResult<Vec<u64>> {
     if let Ok(number) = text.parse() {
         return Ok(vec![number]);
@@ -117,7 +119,9 @@ async fn select(client: &Client, text: &str) -> CliResult<Vec<u64>> {
     }
 
     if numbers.is_empty() {
-        return Err(CliError::Failed(format!("you hold no reservation of {text}")));
+        return Err(CliError::Failed(format!(
+            "you haven't reserved {text}; `covey reservation ls` lists the reservations"
+        )));
     }
     Ok(numbers)
 }

@@ -1,7 +1,11 @@
 //! Text output of `covey auction` and `covey ledger`.
 //!
-//! Each function turns a reply of the node into tables and sentences. Accounts of users contain
-//! node ids, which a `NodeNameTable` replaces with names.
+//! Each function turns a reply of the node into tables and sentences. A user's account is
+//! identified by a node id, which a `NodeNameTable` replaces with the node's name.
+//!
+//! The *lot* is what an auction sells, and the *reserve* is the lowest price that the seller
+//! accepts. In the ledger, a *posting* moves credits between accounts, and a *hold* sets credits
+//! aside for a later payment.
 
 use std::time::Duration;
 
@@ -253,7 +257,7 @@ pub(super) fn accounts(accounts: &[AccountView], names: &NodeNameTable) -> Strin
         ]);
     }
 
-    table(&["ACCOUNT", "NODE", "CREDITS", "HELD"], &rows)
+    table(&["ACCOUNT", "COMPUTER", "CREDITS", "HELD"], &rows)
 }
 
 pub(super) fn holds(holds: &[CreditHoldView], names: &NodeNameTable) -> String {

@@ -1,6 +1,7 @@
 //! Service on macOS: a launch daemon that runs as the user (`launchd.plist(5)`).
 //!
-//! A launch agent would need a login, and consent to use the local network (Apple, TN3179).
+//! The alternative, a launch agent, would run only after a login, and would need the user's consent
+//! to use the local network (Apple, TN3179).
 
 use std::{io::Write as _, path::Path};
 
@@ -45,10 +46,10 @@ impl Daemon {
     /// Returns the contents of the daemon's `.plist` file.
     fn property_list(&self) -> String {
         let Service { program, variables, .. } = &self.service;
-        let arguments = [program.as_str(), "node", &self.service.profile_option()].map(string);
+        let arguments = [program.as_str(), "node", &self.service.profile_option()].map(xml_string);
         let variables: Vec<String> = variables
             .iter()
-            .map(|(name, value)| format!("<key>{name}</key>{}", string(value)))
+            .map(|(name, value)| format!("<key>{name}</key>{}", xml_string(value)))
             .collect();
 
         // launchd throttles the CPU and the disk for process types other than `Interactive`.
@@ -65,8 +66,8 @@ impl Daemon {
 <key>ProcessType</key><string>Interactive</string>
 </dict></plist>
 "#,
-            string(&self.label()),
-            string(&self.user),
+            xml_string(&self.label()),
+            xml_string(&self.user),
             arguments.concat(),
             variables.concat(),
         )
@@ -108,7 +109,7 @@ fn sudo(command: &[&str]) -> CliResult<()> {
 }
 
 /// Returns `text` as an escaped `<string>` element.
-fn string(text: &str) -> String {
+fn xml_string(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     format!("<string>{text}</string>")
 }

@@ -1,6 +1,7 @@
 //! Service on Linux: a unit of the user's systemd (`systemd.service(5)`).
 //!
-//! Unlike a unit of the system, it needs no root, and reaches the user's Podman and CPU limits.
+//! Unlike a system unit, a user unit can be installed without root, and lets the node use the
+//! user's Podman and set CPU limits.
 
 use std::{
     env, fs,
@@ -35,7 +36,8 @@ impl UserUnit {
     /// Returns the unit of `service` for this user; fails on a computer without systemd.
     pub(super) fn of(service: Service) -> CliResult<Self> {
         if !Path::new("/run/systemd/system").exists() {
-            let text = "this computer does not run systemd: let its init system run `covey node`";
+            let text = "autostart needs systemd; on this computer, set up your init system to run `covey \
+                 node`";
             return Err(CliError::Failed(text.to_owned()));
         }
 
@@ -73,7 +75,8 @@ impl Launcher for UserUnit {
     }
 
     fn install(&self, out: &Out) -> CliResult<()> {
-        // Without a session, as after `su`, this fails before anything is written.
+        // Check first that the user's systemd is reachable. Without a login session, as after `su`,
+        // it is not, and we want to fail before anything is written.
         systemctl(&["daemon-reload"])?;
 
         self.write_file().map_err(|source| CliError::Io { what: "write the unit", source })?;
@@ -85,7 +88,8 @@ impl Launcher for UserUnit {
             && run_tool("loginctl", &["--no-ask-password", "enable-linger", user]).is_err()
         {
             out.note(&format!(
-                "the node ends when you log out, until you run `sudo loginctl enable-linger {user}`"
+                "Covey stops when you log out; to keep it running, run `sudo loginctl \
+                 enable-linger {user}`"
             ));
         }
 
@@ -114,7 +118,7 @@ fn unit_text(service: &Service) -> String {
         service.variables.iter().map(|(name, value)| quote(&format!("{name}={value}"))).collect();
 
     format!(
-        "# `covey service install` replaces this file; use `systemctl --user edit` for changes.\n\
+        "# `covey autostart install` replaces this file; use `systemctl --user edit` for changes.\n\
          [Unit]\nDescription=Covey node\n\n\
          [Service]\nExecStart={} node {}\nEnvironment={}\n{SUPERVISION}\n\n\
          [Install]\nWantedBy=default.target\n",
@@ -124,7 +128,7 @@ fn unit_text(service: &Service) -> String {
     )
 }
 
-/// Quotes a word (`systemd.syntax(7)`), and disables specifiers.
+/// Quotes a word (`systemd.syntax(7)`), and doubles `%` so that systemd does not expand it.
 fn quote(word: &str) -> String {
     let word = word.replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
     format!("\"{}\"", word.replace('%', "%%"))

@@ -1,6 +1,7 @@
 //! Service on Windows: a command that runs at the user's login.
 //!
-//! A service of the system would need the user's password, or run without the user's programs.
+//! A real Windows service would either need the user's password, or run under another account that
+//! lacks the user's programs.
 
 use std::{
     env,
@@ -16,7 +17,7 @@ const RUN_KEY: &str = r"HKCU\Software\Microsoft\Windows\CurrentVersion\Run";
 #[cfg(windows)]
 const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
-/// Value under [`RUN_KEY`].
+/// Registry value under [`RUN_KEY`] that starts the node.
 #[derive(Debug)]
 pub(super) struct LoginEntry {
     pub(super) service: Service,
@@ -29,9 +30,13 @@ impl Launcher for LoginEntry {
     }
 
     fn install(&self, _out: &Out) -> CliResult<()> {
-        // `covey node` itself would keep a console window open.
-        let line =
-            format!("\"{}\" service start {}", self.service.program, self.service.profile_option());
+        // Running `covey node` at login would keep a console window open. `covey autostart start`
+        // instead starts the node without a window, and exits.
+        let line = format!(
+            "\"{}\" autostart start {}",
+            self.service.program,
+            self.service.profile_option()
+        );
         run_tool("reg", &["add", RUN_KEY, "/f", "/v", &self.service.name(), "/d", &line]).map(drop)
     }
 
@@ -45,7 +50,7 @@ impl Launcher for LoginEntry {
         #[cfg(windows)]
         std::os::windows::process::CommandExt::creation_flags(&mut command, CREATE_NO_WINDOW);
 
-        command.spawn().map(drop).map_err(|source| CliError::Io { what: "start the node", source })
+        command.spawn().map(drop).map_err(|source| CliError::Io { what: "start Covey", source })
     }
 
     fn uninstall(&self) -> CliResult<()> {

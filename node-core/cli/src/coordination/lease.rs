@@ -1,8 +1,9 @@
 //! Implements the commands for locks, elections and semaphores.
 //!
 //! To the node, all three are leases: a lock has one permit, a semaphore has several, and the
-//! leader of an election is the holder of its only permit. Each grant has a fencing token, which an
-//! election calls its *term*.
+//! leader of an election is the holder of its only permit. Each grant has a fencing token: a
+//! growing number by which a resource can reject a former holder. An election calls that token its
+//! *term*.
 
 use std::time::Duration;
 
@@ -21,11 +22,13 @@ use crate::{
 
 /// Long-poll timeout of one request for changes.
 const WATCH_TIMEOUT: Duration = Duration::from_mins(5);
+/// Number of permits of a lock or an election, which have one holder at a time.
+const SINGLE_PERMIT: u32 = 1;
 
 pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResult<()> {
     match verb {
         LockVerb::Acquire { name, hold } => {
-            acquire(client, out, LockKey::lock(name), 1, hold).await
+            acquire(client, out, LockKey::lock(name), SINGLE_PERMIT, hold).await
         }
         LockVerb::Renew { name, token } => renew(client, out, LockKey::lock(name), token).await,
         LockVerb::Release { name, token } => {
@@ -42,7 +45,7 @@ pub(super) async fn lock(client: &Client, out: &Out, verb: LockVerb) -> CliResul
 pub(super) async fn election(client: &Client, out: &Out, verb: ElectionVerb) -> CliResult<()> {
     match verb {
         ElectionVerb::Campaign { name, hold } => {
-            acquire(client, out, LockKey::election(name), 1, hold).await
+            acquire(client, out, LockKey::election(name), SINGLE_PERMIT, hold).await
         }
         ElectionVerb::Renew { name, term } => {
             renew(client, out, LockKey::election(name), term).await
@@ -108,7 +111,8 @@ async fn renew(client: &Client, out: &Out, lock: LockKey, token: u64) -> CliResu
     client.change(out, &RenewLease { lock, token }, "lease renewed").await
 }
 
-/// Prints the leader and each successor. Short terms may be missed, but no term is printed twice.
+/// Prints the current leader and, unless `once` is set, each later leader. A leader that comes and
+/// goes between two requests is missed, but no term is printed twice.
 async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
 

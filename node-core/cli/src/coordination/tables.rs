@@ -9,9 +9,11 @@ use covey_types::lease::LockKind;
 
 use crate::{out::table, text::NodeNameTable};
 
+/// Formats the whole output. Tables without rows are left out.
 pub(super) fn text(view: &CoordinationView, names: &NodeNameTable) -> String {
     let Some(group) = &view.group else {
-        return "This node is not in a Raft group; its log has the reason.".to_owned();
+        return "Coordination isn't working on this computer; `covey node logs` shows why."
+            .to_owned();
     };
 
     let members: Vec<_> = group.members.iter().map(|member| member_row(member, names)).collect();
@@ -40,7 +42,7 @@ pub(super) fn text(view: &CoordinationView, names: &NodeNameTable) -> String {
 /// Formats the first line: the leader, the quorum, and the progress through the log.
 fn summary(group: &GroupView, names: &NodeNameTable) -> String {
     if let Some(reason) = &group.stopped {
-        return format!("Consensus has stopped on this node: {reason}");
+        return format!("Consensus has stopped on this computer: {reason}");
     }
 
     let GroupView { voters_reachable, voters_needed, term, applied, last, .. } = group;
@@ -82,6 +84,7 @@ fn lease_rows(view: &LockView, names: &NodeNameTable) -> Vec<Vec<String>> {
         LockKind::Names => "names".to_owned(),
         LockKind::Semaphore => format!("semaphore of {}", view.permits),
     };
+    // A lock of the kind `Names` is named after a node's id, so show that node's name instead.
     let name = match view.lock.named_node() {
         Some(node) => names.of(node),
         None => view.lock.name.to_string(),
@@ -128,11 +131,14 @@ fn variable_row(view: &VariableRow, names: &NodeNameTable) -> Vec<String> {
 }
 
 fn decision_row(view: &DecisionView, names: &NodeNameTable) -> Vec<String> {
-    let value: String = view.value.chars().take(40).collect();
-    vec![view.question.to_string(), value, view.version.to_string(), names.of(view.by)]
+    /// Number of characters at which an answer is cut off, to keep the table narrow.
+    const MAX_ANSWER_LEN: usize = 40;
+
+    let answer: String = view.value.chars().take(MAX_ANSWER_LEN).collect();
+    vec![view.question.to_string(), answer, view.version.to_string(), names.of(view.by)]
 }
 
-/// Describes what a forced recovery would keep and lose.
+/// Describes what would be kept and lost if this node rebuilt the Raft group from its own copy.
 pub(super) fn recovery(recovery: &RecoveryPreview, names: &NodeNameTable) -> String {
     let RecoveryPreview { voters_reachable, voters_needed, lost, revision, unconfirmed } = recovery;
     let lost: Vec<String> = lost.iter().map(|node| names.of(*node)).collect();

@@ -1,4 +1,4 @@
-//! Implements `covey variable`.
+//! Implements `covey coordination variable`.
 //!
 //! A variable is a named value with a version. Its scope decides how it is replicated: `local` not
 //! at all, `cluster` by consensus, and `global` by merging, so that it stays writable during a
@@ -67,7 +67,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
     Ok(())
 }
 
-/// Prints each write after version `since`, and a note where writes are no longer retained.
+/// Prints each write after version `since`. The node stores only recent writes, so a note marks
+/// any gap.
 async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliResult<()> {
     let mut last_version = since;
 
@@ -95,9 +96,9 @@ async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliRes
     Ok(())
 }
 
-/// Formats the terms of a variable, its writes from the newest on, and any concurrent writes.
+/// Formats a variable's definition, its writes (newest first), and any concurrent writes.
 fn history_text(view: &VariableView, names: &NodeNameTable) -> String {
-    let terms = terms_text(view, names);
+    let definition = definition_text(view, names);
 
     let mut rows = vec![vec![view.version.to_string(), names.of(view.by), value_text(view)]];
     for write in view.history.iter().rev() {
@@ -106,17 +107,17 @@ fn history_text(view: &VariableView, names: &NodeNameTable) -> String {
     let history = table(&["VERSION", "BY", "VALUE"], &rows);
 
     if view.conflict.is_empty() {
-        return format!("{terms}\n{history}");
+        return format!("{definition}\n{history}");
     }
 
     let conflict_rows: Vec<_> =
         view.conflict.iter().map(|write| vec![names.of(write.by), write.value.clone()]).collect();
     let conflicts = table(&["CONCURRENT WRITE BY", "VALUE"], &conflict_rows);
-    format!("{terms}\n{history}\n\n{conflicts}")
+    format!("{definition}\n{history}\n\n{conflicts}")
 }
 
 /// Describes the scope of a variable, the values that it accepts, and who may write it.
-fn terms_text(view: &VariableView, names: &NodeNameTable) -> String {
+fn definition_text(view: &VariableView, names: &NodeNameTable) -> String {
     let scope = match view.strategy {
         Some(strategy) => format!("scope {}, {strategy}", view.scope),
         None => format!("scope {}", view.scope),
@@ -135,12 +136,12 @@ fn terms_text(view: &VariableView, names: &NodeNameTable) -> String {
 
     let writer_names: Vec<_> = view.terms.writers.iter().map(|node| names.of(*node)).collect();
     let writers =
-        if writer_names.is_empty() { "any node".to_owned() } else { writer_names.join(", ") };
+        if writer_names.is_empty() { "any computer".to_owned() } else { writer_names.join(", ") };
 
     format!("{scope}: {rule}, written by {writers}")
 }
 
-/// Formats the value; concurrent writes stand on separate lines.
+/// Formats the value. If concurrent writes left no single value, lists them on separate lines.
 fn value_text(view: &VariableView) -> String {
     if let Some(value) = &view.value {
         return value.clone();

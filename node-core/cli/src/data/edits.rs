@@ -1,4 +1,4 @@
-//! Original folders of stacks: their state in `covey show`, and the files that people edit there.
+//! Finds files that the user has edited in a stack's original folders, and sends them to the stack.
 //!
 //! The *original folders* are the folders that a stack mounts on the computer where it was
 //! imported. While the stack runs on another computer, edits in those folders do not reach it.
@@ -15,7 +15,8 @@ use crate::{
     out::Out,
 };
 
-/// Edited files of the stacks in a plan.
+/// Edited files that `covey apply` offers to send along with its plan, the list of changes that it
+/// is about to make.
 #[derive(Debug)]
 pub(crate) struct PlannedEdits {
     /// Name and files of each stack that has edits.
@@ -23,7 +24,8 @@ pub(crate) struct PlannedEdits {
 }
 
 impl PlannedEdits {
-    /// Asks for the edited files of the stacks that a plan keeps or changes.
+    /// Asks the node for the edited files of each stack that exists already and is not removed by
+    /// the plan. A failed request only prints a note.
     pub(crate) async fn find(client: &Client, out: &Out, comparison: &ImportComparison) -> Self {
         let mut stacks = Vec::new();
         for step in &comparison.steps {
@@ -47,7 +49,7 @@ impl PlannedEdits {
         let mut text = String::new();
         for (name, files) in &self.stacks {
             text.push_str("\n\n");
-            text.push_str(&offer(name, files));
+            text.push_str(&describe_planned_step(name, files));
         }
         text
     }
@@ -79,11 +81,11 @@ impl PlannedEdits {
 /// Implements `covey data send`.
 pub(super) async fn send(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let files = client.request_within(&SendEdits { name: name.clone() }, MAX_TIMEOUT).await?;
-    out.result(&files, || format!("{}\n{}", confirmation(&name, &files), list(&files)));
+    out.result(&files, || format!("{}\n{}", confirmation(&name, &files), path_list(&files)));
     Ok(())
 }
 
-/// Tells people that the original folders of a stack are out of date, or have changed.
+/// Warns in `covey show` if the stack's original folders are out of date, or have been edited.
 pub(super) async fn print_originals(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let kinds = [ProblemKind::OriginalsOutdated, ProblemKind::OriginalsEdited];
 
@@ -102,7 +104,7 @@ pub(super) async fn print_originals(client: &Client, out: &Out, name: &Name) -> 
 }
 
 /// Describes what applying the plan would do with the edited files of a stack.
-fn offer(name: &Name, files: &EditedFiles) -> String {
+fn describe_planned_step(name: &Name, files: &EditedFiles) -> String {
     let heading = match &files.step {
         EditsStep::Restart => {
             format!("Restart {name}, because these files changed since its start")
@@ -114,14 +116,14 @@ fn offer(name: &Name, files: &EditedFiles) -> String {
         ),
     };
 
-    format!("{heading}:\n{}", list(files))
+    format!("{heading}:\n{}", path_list(files))
 }
 
 fn confirmation(name: &Name, files: &EditedFiles) -> String {
     format!("{name}: continues with {}", count_with_noun(files.total, "edited file"))
 }
 
-fn list(files: &EditedFiles) -> String {
+fn path_list(files: &EditedFiles) -> String {
     let mut lines: Vec<String> = files.paths.iter().map(|path| format!("  {path}")).collect();
 
     // The node reports only the first paths.

@@ -5,7 +5,7 @@
 
 use covey_node::control::{DownloadLeftover, LeftoverView, ListLeftovers, RemoveLeftover};
 
-use super::{absolute, show, tables::size};
+use super::{absolute_path, show, tables::size};
 use crate::{
     CliResult,
     args::LeftoverVerb,
@@ -23,7 +23,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: LeftoverVerb) -> CliRe
             client.show(out, &request, |leftovers| leftover_table(leftovers, &names)).await
         }
         LeftoverVerb::Get { id, folder } => {
-            let request = DownloadLeftover { id, folder: absolute(&folder)? };
+            let request = DownloadLeftover { id, folder: absolute_path(&folder)? };
             show(client, out, &request, |()| format!("wrote the files to {}", request.folder)).await
         }
         LeftoverVerb::Rm { id } => {
@@ -33,13 +33,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: LeftoverVerb) -> CliRe
     }
 }
 
-/// Tells people how to get the leftovers that `request` selects, if they may list them.
+/// Prints a hint on how to download each leftover that `request` selects.
 pub(crate) async fn mention(client: &Client, out: &Out, request: &ListLeftovers) {
     if out.json {
         return;
     }
 
-    // This is only a hint, so a failed request must not fail the command.
+    // The request can fail, for example if the user lacks the right to list leftovers. This is only
+    // a hint, so that must not fail the command.
     for leftover in client.request(request).await.unwrap_or_default() {
         out.note(&format!(
             "{} left {}, kept until {}: `covey data leftovers get {} FOLDER`",
@@ -68,7 +69,7 @@ fn leftover_table(leftovers: &[LeftoverView], names: &NodeNameTable) -> String {
         ]);
     }
 
-    table(&["ID", "FROM", "NODE", "KEPT UNTIL", ">SIZE", "FILES"], &rows)
+    table(&["ID", "FROM", "COMPUTER", "KEPT UNTIL", ">SIZE", "FILES"], &rows)
 }
 
 /// Names the agent or job that wrote the files.

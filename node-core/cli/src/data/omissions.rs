@@ -2,7 +2,7 @@
 //!
 //! People rely on `covey data export` as their backup, but it contains only the newest snapshots of
 //! data folders. An export of all agents therefore prints notes about the rest, and fails if an
-//! agent writes to an unprotected *place*: a folder or volume outside its data folder.
+//! agent may write to an *unprotected place*: a folder or volume outside its data folder.
 
 use covey_node::control::{DataHistory, ListAgents, SnapshotStanding};
 use covey_types::{
@@ -17,17 +17,18 @@ use crate::{CliError, CliResult, client::Client};
 pub(super) struct Omissions {
     /// Lines about agents and snapshots that are not exported at all.
     pub(super) notes: Vec<String>,
-    /// Places outside the data folders, each with its agent.
+    /// Unprotected places, each formatted with its agent, as in "/srv/db of wiki".
     places: Vec<String>,
     /// Agents without a data folder.
     without_data: Vec<String>,
 }
 
 impl Omissions {
-    /// Collects the omissions of all agents, given their data.
+    /// Collects the omissions of all agents. `histories` lists the snapshots in the cluster.
     pub(super) async fn collect(client: &Client, histories: &[DataHistory]) -> CliResult<Self> {
         let mut omissions = Self::default();
         for agent in client.request(&ListAgents {}).await? {
+            // Covey runs no program or container for these agents, so they have no files to miss.
             if matches!(agent.runtime.kind(), RuntimeKind::Builtin | RuntimeKind::Endpoint) {
                 continue;
             }
@@ -63,7 +64,7 @@ impl Omissions {
         }
 
         for place in places {
-            // The user has chosen to do without excluded files.
+            // The user has excluded these files on purpose, so they don't fail the export.
             if !matches!(place, UnprotectedPlace::Excluded(_)) {
                 self.places.push(format!("{place} of {name}"));
             }
@@ -74,10 +75,13 @@ impl Omissions {
         if self.without_data.is_empty() {
             return None;
         }
-        Some(format!("not exported, for lack of a data folder: {}", self.without_data.join(", ")))
+        Some(format!(
+            "not exported, because Covey keeps no data for them: {}",
+            self.without_data.join(", ")
+        ))
     }
 
-    /// Fails if an agent writes to a place that the export lacks.
+    /// Fails if any agent has an unprotected place, because the export is then not a full backup.
     pub(super) fn check(&self) -> CliResult<()> {
         if self.places.is_empty() {
             return Ok(());
@@ -92,7 +96,7 @@ impl Omissions {
 }
 
 /// Returns the suffix ", without …" that lists `places`; an empty string if there are none.
-pub(super) fn without(places: &[UnprotectedPlace]) -> String {
+pub(super) fn omitted_suffix(places: &[UnprotectedPlace]) -> String {
     UnprotectedPlace::list(places).map(|list| format!(", without {list}")).unwrap_or_default()
 }
 

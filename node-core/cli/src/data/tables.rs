@@ -15,10 +15,11 @@ use crate::{
     text::{self, NodeNameTable},
 };
 
-/// Formats a row for each name with data.
+/// Formats a row for each agent that has data, including agents that were removed.
 pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String {
     if histories.is_empty() {
-        return "No agent has snapshots. `covey start --keep-data` gives an agent a folder."
+        return "No agent has snapshots. To get them, start an agent with `--keep-data` or a named \
+             volume."
             .to_owned();
     }
 
@@ -34,7 +35,7 @@ pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String
         ]);
     }
 
-    table(&["NAME", "NEWEST", ">SIZE", "NODES", "NOTE"], &rows)
+    table(&["NAME", "NEWEST", ">SIZE", "COMPUTERS", "NOTE"], &rows)
 }
 
 /// Lists in a few words what needs attention about the data of an agent.
@@ -85,7 +86,7 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
         ]);
     }
 
-    table(&["ID", "TIME", ">FILES", ">SIZE", "NODES", "NOTE"], &rows)
+    table(&["ID", "TIME", ">FILES", ">SIZE", "COMPUTERS", "NOTE"], &rows)
 }
 
 /// Describes the newest snapshot, followed by the `remarks` on the data.
@@ -144,6 +145,7 @@ fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> Strin
         return format!("{name} waits for {holder}: no reachable computer has its files.");
     }
 
+    // The offer is the snapshot from which the agent could start without the holder.
     let loss = match &wait.offer {
         Some(offer) => format!(
             "on {} without its changes after {}",
@@ -240,7 +242,7 @@ pub(super) fn count_with_noun(count: u64, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Returns a last line that counts the rows beyond the `shown_count` listed ones, if there are any.
+/// Returns the line "and N more" if only `shown_count` of `total` rows were listed.
 fn omitted_line(total: u64, shown_count: usize) -> String {
     match total.saturating_sub(shown_count as u64) {
         0 => String::new(),

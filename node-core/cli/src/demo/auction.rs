@@ -1,7 +1,8 @@
 //! Third step of the tour: the owners of the other computers compete with the user for `studio`.
 //!
-//! One rival reserves the computer, and the other contests that time. A rival who wins gives the
-//! time up again, so that there is an auction whenever the user comes.
+//! The demo plays those owners, the *rivals*. One rival reserves the computer, and the other asks
+//! for the same time, which makes Covey auction it. If a rival wins, the demo releases the
+//! reservation and starts over, so that an auction is open whenever the user gets to this step.
 
 use std::time::Duration;
 
@@ -25,13 +26,13 @@ use super::{
 use crate::{CliError, CliResult};
 
 pub(super) const TITLE: &str = "Win an auction";
-/// Length of the reservation, for which the bidding lasts a minute.
-const MINUTES: u64 = 10;
+/// Length of the reservation. At this length, the bidding lasts a minute.
+const RESERVED_MINUTES: u64 = 10;
 /// Highest bid of a rival, in credits.
 const RIVAL_LIMIT: u64 = 20;
 /// Bid that the tour suggests, in credits.
 const SUGGESTED_BID: u64 = 25;
-/// Number of bids that follow each other at once, so that a new auction has a history.
+/// Number of bids that the rivals place right away, so that a new auction has a history to show.
 const OPENING_BIDS: u64 = 4;
 /// Remaining time at which a rival raises. Each bid extends the auction, so it lasts some minutes.
 const RAISE_AT_MS: u64 = 20_000;
@@ -39,21 +40,26 @@ const RAISE_AT_MS: u64 = 20_000;
 /// Simulated bidders: the owners of the computers that the user is not using.
 #[derive(Debug, Default)]
 pub(super) struct Rivals {
-    /// Accounts for which the demo has bid. The user takes one over when `desk` is switched off.
+    /// Accounts for which the demo has bid. If the user's computer is switched off, the user
+    /// continues on a rival's computer, and then bids from one of these accounts too.
     accounts: Vec<Account>,
 }
 
 impl Rivals {
-    /// Makes the next move of the rivals, and returns the step. `own` is the user's computer.
-    pub(super) async fn advance(&mut self, cluster: &Cluster, own: &Computer) -> CliResult<Step> {
+    /// Makes the rivals' next move, and returns the state of this step.
+    pub(super) async fn advance(
+        &mut self,
+        cluster: &Cluster,
+        user_computer: &Computer,
+    ) -> CliResult<Step> {
         let node = cluster.studio.id().ok_or(CliError::Lost)?;
         let target = ReservationTarget::Computer(node);
-        let mut auctions = own.call::<ListAuctions>(json!({})).await?;
+        let mut auctions = user_computer.call::<ListAuctions>(json!({})).await?;
         auctions.retain(|auction| {
             auction.reservation.as_ref().is_some_and(|terms| terms.target == target)
         });
 
-        if let Some(price) = auctions.iter().find_map(|auction| self.price_of_user(auction)) {
+        if let Some(price) = auctions.iter().find_map(|auction| self.price_paid_by_user(auction)) {
             let text = format!("You won time on studio for {price} credits.");
             return Ok(Step::done(TITLE, text, None));
         }
@@ -63,14 +69,14 @@ impl Rivals {
         }
 
         let mut rivals = cluster.running();
-        rivals.retain(|computer| computer.name != own.name);
+        rivals.retain(|computer| computer.name != user_computer.name);
         rivals.reverse();
         let Some(auction) = auctions.iter().find(|auction| auction.phase == AuctionPhase::Open)
         else {
             return self.begin_round(cluster, &rivals, node).await;
         };
 
-        self.raise(auction, own, &rivals).await?;
+        self.raise(auction, user_computer, &rivals).await?;
 
         // Only the user bids above the limit of the rivals.
         if auction.min_bid.is_some_and(|bid| bid.get() > RIVAL_LIMIT + 1) {
@@ -80,21 +86,22 @@ impl Rivals {
     }
 
     /// Returns the price in credits if a bid of the user has won `auction`.
-    fn price_of_user(&self, auction: &AuctionView) -> Option<u64> {
+    fn price_paid_by_user(&self, auction: &AuctionView) -> Option<u64> {
         let sale = auction.outcome.as_ref()?.sale.as_ref()?;
-        let is_of_user = sale.bid.get() > RIVAL_LIMIT || !self.accounts.contains(&sale.winner);
-        if is_of_user { Some(sale.price.get()) } else { None }
+        // The account alone doesn't tell, because the user may have taken over a rival's account.
+        let user_has_won = sale.bid.get() > RIVAL_LIMIT || !self.accounts.contains(&sale.winner);
+        if user_has_won { Some(sale.price.get()) } else { None }
     }
 
     /// Lets a rival who does not lead place the minimum bid, if a bid is due and within the limit.
     async fn raise(
         &mut self,
         auction: &AuctionView,
-        own: &Computer,
+        user_computer: &Computer,
         rivals: &[&Computer],
     ) -> CliResult<()> {
         let is_new = auction.bids < OPENING_BIDS;
-        let user_leads = auction.leader == own.account();
+        let user_leads = auction.leader == user_computer.account();
         let ends_soon = auction.remaining_ms.is_some_and(|remaining_ms| remaining_ms < RAISE_AT_MS);
         let is_due = is_new || user_leads || ends_soon;
 
@@ -106,7 +113,7 @@ impl Rivals {
             return Ok(());
         };
 
-        self.enter(rival).await?;
+        self.prepare_account(rival).await?;
         rival.call::<BidInAuction>(json!({ "auction": auction.auction, "amount": amount })).await?;
         Ok(())
     }
@@ -119,24 +126,25 @@ impl Rivals {
         node: NodeId,
     ) -> CliResult<Step> {
         let target = ReservationTarget::Computer(node);
-        let mut held = cluster.studio.call::<ListReservations>(json!({})).await?;
-        held.retain(|view| {
+        let mut rival_reservations = cluster.studio.call::<ListReservations>(json!({})).await?;
+        rival_reservations.retain(|view| {
             matches!(view.phase, ReservationPhase::Booked | ReservationPhase::Active)
                 && view.terms.target == target
                 && self.accounts.contains(&Account::Owner(view.holder))
         });
 
-        // A single rival has nobody to compete with. It keeps its free reservation for the user to
-        // contest, until half of the time has passed.
-        if let ([rival], [view]) = (rivals, held.as_slice())
+        // With one computer off, the only rival has nobody to bid against. It keeps its unpaid
+        // reservation, and the user's bid starts the auction. Once half of the reserved time has
+        // passed, the code below replaces the reservation with a fresh one.
+        if let ([rival], [view]) = (rivals, rival_reservations.as_slice())
             && rival.id() == Some(view.holder)
             && view.price.is_none()
-            && view.terms.end > clock::wall() + Duration::from_mins(MINUTES / 2)
+            && view.terms.end > clock::wall() + Duration::from_mins(RESERVED_MINUTES / 2)
         {
             return Ok(invitation(cluster, node));
         }
 
-        for view in held {
+        for view in rival_reservations {
             let Some(holder) = cluster.with_id(view.holder).filter(|holder| holder.is_on()) else {
                 let text = "The next auction begins when the computer of the last winner is on.";
                 return Ok(Step::open(TITLE, text, cluster.switch_on_action()));
@@ -144,10 +152,12 @@ impl Rivals {
             holder.call::<ReleaseReservation>(json!({ "reservation": view.reservation })).await?;
         }
 
-        // Covey bids for the holder up to the limit; the challenger raises by hand.
+        // The first rival gets the reservation, and Covey defends it automatically up to the limit.
+        // The second rival opens with the minimum bid (`None`), and `raise` places its later bids.
         for (rival, bid) in rivals.iter().zip([Some(RIVAL_LIMIT), None]) {
-            self.enter(rival).await?;
-            let request = json!({ "target": target, "length_ms": MINUTES * 60_000, "bid": bid });
+            self.prepare_account(rival).await?;
+            let request =
+                json!({ "target": target, "length_ms": RESERVED_MINUTES * 60_000, "bid": bid });
             rival.call::<Reserve>(request).await?;
         }
 
@@ -155,7 +165,7 @@ impl Rivals {
     }
 
     /// Records that the demo bids for `rival`, and refills an account that earlier rounds emptied.
-    async fn enter(&mut self, rival: &Computer) -> CliResult<()> {
+    async fn prepare_account(&mut self, rival: &Computer) -> CliResult<()> {
         let account = rival.account().ok_or(CliError::Lost)?;
         if !self.accounts.contains(&account) {
             self.accounts.push(account.clone());
@@ -178,6 +188,6 @@ impl Rivals {
 fn invitation(cluster: &Cluster, node: NodeId) -> Step {
     let text = format!("Others want time on studio, and bid up to {RIVAL_LIMIT} credits.");
     let computer = cluster.studio.name.to_owned();
-    let bid = Action::Bid { computer, node, minutes: MINUTES, credits: SUGGESTED_BID };
+    let bid = Action::Bid { computer, node, minutes: RESERVED_MINUTES, credits: SUGGESTED_BID };
     Step::open(TITLE, text, Some(bid))
 }

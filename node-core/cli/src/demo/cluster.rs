@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::{
     computer::Computer,
-    process::{PATIENCE, retry},
+    process::{SETUP_TIMEOUT, retry},
     view::Action,
 };
 use crate::{CliError, CliResult};
@@ -22,9 +22,10 @@ use crate::{CliError, CliResult};
 /// Settings in which the demo differs from a real cluster.
 const SETTINGS: [(&str, &str); 5] = [
     ("cluster.name", "Demo"),
-    // With the default, the cluster would depend on its founder for half a minute.
+    // New members become Raft voters only after this time. With the default, the first computer
+    // would be the only voter for half a minute, and could not be switched off.
     ("voters.probation", "1s"),
-    // The load of the user's machine would appear as a problem of each computer.
+    // Turn these alerts off. All three computers would report the load of the one real machine.
     ("alerts.cpu", "0"),
     ("alerts.memory", "0"),
     ("alerts.disk", "0"),
@@ -40,8 +41,8 @@ pub(super) struct Cluster {
     pub(super) attic: Computer,
     /// Computer whose time is auctioned.
     pub(super) studio: Computer,
-    /// Name of the computer that served the user last.
-    last_own: Mutex<&'static str>,
+    /// Name of the computer that `user_computer` returned last.
+    last_choice: Mutex<&'static str>,
 }
 
 impl Cluster {
@@ -49,7 +50,7 @@ impl Cluster {
         let desk = Computer::new("desk", folder);
         let attic = Computer::new("attic", folder);
         let studio = Computer::new("studio", folder);
-        Self { program, last_own: Mutex::new(desk.name), desk, attic, studio }
+        Self { program, last_choice: Mutex::new(desk.name), desk, attic, studio }
     }
 
     pub(super) fn computers(&self) -> [&Computer; 3] {
@@ -68,27 +69,27 @@ impl Cluster {
         self.computers().into_iter().find(|computer| computer.id() == Some(id))
     }
 
-    /// Returns the computer that serves the user; `None` while all are off.
+    /// Returns the computer that serves the user's requests; `None` while all are off.
     ///
-    /// It changes only when it is switched off, so that the commands of a panel go to the same node
-    /// as its subscriptions.
-    pub(super) fn own(&self) -> Option<&Computer> {
-        let mut last_own = self.last_own.lock();
+    /// The choice stays the same until that computer is switched off, so that an open panel sends
+    /// its commands to the same node from which it gets its live updates.
+    pub(super) fn user_computer(&self) -> Option<&Computer> {
+        let mut last_choice = self.last_choice.lock();
         let running = self.running();
-        let previous = running.iter().find(|computer| computer.name == *last_own);
-        let own = *previous.or(running.first())?;
+        let previous = running.iter().find(|computer| computer.name == *last_choice);
+        let user_computer = *previous.or(running.first())?;
 
-        *last_own = own.name;
-        Some(own)
+        *last_choice = user_computer.name;
+        Some(user_computer)
     }
 
     /// Returns the action that switches on a computer; `None` while all are on.
     pub(super) fn switch_on_action(&self) -> Option<Action> {
         let computer = self.computers().into_iter().rfind(|computer| !computer.is_on())?;
-        Some(Action::switch(computer.name, true))
+        Some(Action::switch_on(computer.name))
     }
 
-    /// Returns the command line of a program of the demo, for an agent or a job.
+    /// Returns `covey demo process ROLE` as the command of an agent or a job.
     pub(super) fn command_line(&self, role: &str) -> Value {
         json!([self.program.to_string_lossy(), "demo", "process", role])
     }
@@ -99,17 +100,18 @@ impl Cluster {
 
         let changes =
             SETTINGS.map(|(key, value)| json!({ "key": key, "target": "cluster", "value": value }));
-        retry(PATIENCE, || self.desk.call::<ChangeSettings>(json!({ "changes": changes }))).await?;
+        retry(SETUP_TIMEOUT, || self.desk.call::<ChangeSettings>(json!({ "changes": changes })))
+            .await?;
 
         for computer in [&self.attic, &self.studio] {
-            retry(PATIENCE, || async {
+            retry(SETUP_TIMEOUT, || async {
                 let invite = self.desk.call::<Invite>(json!({ "role": "admin" })).await?;
                 computer.call::<Join>(json!({ "link": invite.link })).await
             })
             .await?;
         }
 
-        retry(PATIENCE, || self.check_voters()).await
+        retry(SETUP_TIMEOUT, || self.check_voters()).await
     }
 
     /// Fails until all computers are Raft voters.

@@ -23,7 +23,7 @@ use tokio::process::Child;
 
 use super::{
     cannot, folder,
-    process::{self, PATIENCE, retry},
+    process::{self, SETUP_TIMEOUT, retry},
 };
 use crate::{
     CliError, CliResult,
@@ -40,6 +40,7 @@ pub(super) struct Computer {
     power: Mutex<Power>,
 }
 
+/// State that is replaced each time the computer is switched on.
 #[derive(Debug, Default)]
 struct Power {
     process: Option<Child>,
@@ -105,7 +106,7 @@ impl Computer {
             *self.power.lock() = Power { process: Some(process), port: None };
         }
 
-        let Some(id) = retry(PATIENCE, || self.ask_id()).await? else {
+        let Some(id) = retry(SETUP_TIMEOUT, || self.ask_id()).await? else {
             let output = fs::read_to_string(&log).unwrap_or_default();
             return Err(CliError::Failed(format!(
                 "{} did not start: {}",
@@ -129,7 +130,8 @@ impl Computer {
         Ok(Some(status.node))
     }
 
-    /// Kills the node, which gets no time for hand-offs. Its process guard kills its programs.
+    /// Kills the node as a power cut would, so it gets no time to move its agents away. The node's
+    /// helper process, the process guard, then kills the programs that the node had started.
     pub(super) async fn switch_off(&self) {
         let process = self.power.lock().process.take();
         if let Some(mut process) = process {
@@ -139,12 +141,14 @@ impl Computer {
     }
 }
 
-/// Runs the node of a computer until the demo ends. All nodes have the access token of the demo.
+/// Runs one computer's node until the demo ends. All nodes share the demo's access token, so that
+/// the proxy can forward a request unchanged to any of them.
 pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> {
     logging::to_stderr();
     let demo = Endpoint::find(demo_folder).map_err(cannot("read the access token"))?;
     let token = demo.and_then(|demo| Token::read(&demo.token)).ok_or(CliError::NoDemo)?;
 
+    // The nodes stay off the LAN, and find each other through a shared folder instead.
     let data_dir = demo_folder.join(&name);
     let options = StartOptions {
         data_dir: data_dir.clone(),

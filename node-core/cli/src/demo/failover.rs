@@ -14,15 +14,15 @@ use super::{
     cluster::Cluster,
     computer::Computer,
     guestbook::{self, Book},
-    process::{PATIENCE, retry},
+    process::{SETUP_TIMEOUT, retry},
     view::{Action, Step},
 };
 use crate::{CliError, CliResult};
 
 pub(super) const TITLE: &str = "See a failover";
-/// Longest delay of a power cut for the copy of an entry, which usually takes a second or two.
+/// Longest wait for new entries to be copied before a power cut. It usually takes a second or two.
 const COPY_TIMEOUT: Duration = Duration::from_mins(1);
-/// Timeout for reading the guest book. The gateway holds a request during a failover.
+/// Timeout for reading the guest book. During a failover, a read would wait instead of failing.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Starts the guest book, and waits until another computer could take it over.
@@ -35,14 +35,14 @@ pub(super) async fn start_guestbook(cluster: &Cluster) -> CliResult<()> {
         "data": { "copy_every_s": 1, "takeover_after_s": 5 },
     });
     let request = json!({ "spec": spec, "pin": cluster.attic.id(), "replace": true });
-    retry(PATIENCE, || cluster.desk.call::<StartAgent>(request.clone())).await?;
+    retry(SETUP_TIMEOUT, || cluster.desk.call::<StartAgent>(request.clone())).await?;
 
-    retry(PATIENCE, || check_ready(cluster)).await
+    retry(SETUP_TIMEOUT, || check_ready(cluster)).await
 }
 
 /// Fails until the guest book runs, and its data has a copy on another computer.
 async fn check_ready(cluster: &Cluster) -> CliResult<()> {
-    let agent = agent(&cluster.desk).await?;
+    let agent = guestbook_agent(&cluster.desk).await?;
     if serving_host(cluster, &agent).is_none() {
         let reason = agent.health_note.unwrap_or_default();
         return Err(CliError::Failed(format!("the guest book did not start: {reason}")));
@@ -58,7 +58,7 @@ pub(super) async fn await_copy(cluster: &Cluster, computer: &Computer) -> CliRes
 
 /// Fails if `computer` serves the guest book, and the other running computers lack an entry.
 async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
-    let Ok(view) = agent(computer).await else { return Ok(()) };
+    let Ok(view) = guestbook_agent(computer).await else { return Ok(()) };
     let is_host = serving_host(cluster, &view).is_some_and(|host| host.name == computer.name);
     if !is_host {
         return Ok(());
@@ -68,10 +68,10 @@ async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
     let mut others = cluster.running();
     others.retain(|other| other.name != computer.name);
 
-    // Every survivor must know of a copy. The file only grows, so a snapshot of the same size has
-    // all entries.
+    // Each remaining computer must know that one of them has a complete snapshot. The guest book's
+    // file only grows, so a snapshot is complete if it is at least as large as the file.
     for other in &others {
-        let is_copied = agent(other).await?.data.is_some_and(|data| {
+        let is_copied = guestbook_agent(other).await?.data.is_some_and(|data| {
             let has_copy =
                 others.iter().filter_map(|other| other.id()).any(|id| data.nodes.contains(&id));
             has_copy && data.size >= book.size_bytes
@@ -85,9 +85,9 @@ async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
     Ok(())
 }
 
-/// Returns the state of this step, as seen from the user's computer `own`.
-pub(super) async fn observe(cluster: &Cluster, own: &Computer) -> CliResult<Step> {
-    let agents = own.call::<ListAgents>(json!({})).await?;
+/// Returns the state of this step, as seen from the user's computer.
+pub(super) async fn observe(cluster: &Cluster, user_computer: &Computer) -> CliResult<Step> {
+    let agents = user_computer.call::<ListAgents>(json!({})).await?;
     let Some(agent) = agents.iter().find(|agent| is_guestbook(agent) && agent.should_run) else {
         let text = "The guest book was stopped or removed. Start it again, or start a new demo.";
         return Ok(Step::open(TITLE, text, None));
@@ -100,7 +100,7 @@ pub(super) async fn observe(cluster: &Cluster, own: &Computer) -> CliResult<Step
     }
 
     // The step is done once the book has an entry from a computer that is off now.
-    let Book { computer: host, entries, .. } = read(own).await?;
+    let Book { computer: host, entries, .. } = read(user_computer).await?;
     let surviving_entry = entries.iter().find(|entry| {
         entry.computer != host
             && cluster.named(&entry.computer).is_some_and(|computer| !computer.is_on())
@@ -123,15 +123,15 @@ pub(super) async fn observe(cluster: &Cluster, own: &Computer) -> CliResult<Step
     }
 
     let text = format!("Your entry is on {host}. Now cut the power of that computer.");
-    Ok(Step::open(TITLE, text, Some(Action::switch(&host, false))))
+    Ok(Step::open(TITLE, text, Some(Action::switch_off(&host))))
 }
 
 fn is_guestbook(agent: &AgentView) -> bool {
     agent.id.as_str() == guestbook::NAME
 }
 
-/// Returns the agent of the guest book, as `observer` sees it.
-async fn agent(observer: &Computer) -> CliResult<AgentView> {
+/// Returns the guest book's agent, as `observer` sees it.
+async fn guestbook_agent(observer: &Computer) -> CliResult<AgentView> {
     let agents = observer.call::<ListAgents>(json!({})).await?;
     agents
         .into_iter()
@@ -139,13 +139,15 @@ async fn agent(observer: &Computer) -> CliResult<AgentView> {
         .ok_or_else(|| CliError::Failed(format!("{} knows no guest book", observer.name)))
 }
 
-/// Returns the computer that runs `agent`, if that computer is on and the agent is healthy.
+/// Returns the computer that runs `guestbook_agent`, if that computer is on and the agent is
+/// healthy.
 fn serving_host<'c>(cluster: &'c Cluster, agent: &AgentView) -> Option<&'c Computer> {
     let host = cluster.with_id(agent.node?)?;
     let is_serving = host.is_on() && agent.health == AgentHealth::Healthy;
     if is_serving { Some(host) } else { None }
 }
 
+/// Reads the guest book through `gateway`, which forwards the request to the computer that runs it.
 async fn read(gateway: &Computer) -> CliResult<Book> {
     let port = gateway.port().ok_or(CliError::Lost)?;
     match timeout(READ_TIMEOUT, guestbook::read(port)).await {

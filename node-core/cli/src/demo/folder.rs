@@ -1,5 +1,7 @@
-//! Temporary folder of the demo. Each user has one, so that commands find the running demo, and the
-//! next demo deletes the files that a power cut has left.
+//! The demo's temporary folder, which contains the data folders of its nodes.
+//!
+//! The path is fixed for each user. That lets commands find the running demo, and lets the next
+//! demo delete files that were left behind when the real computer lost power.
 
 use std::{
     env, fs, io,
@@ -15,14 +17,14 @@ use covey_os::folder;
 
 use super::{
     cannot,
-    process::{self, PATIENCE, retry},
+    process::{self, SETUP_TIMEOUT, retry},
 };
 use crate::{CliError, CliResult, client::Client};
 
 /// Time for the system to release the lock of a killed process.
 const UNLOCK_TIME: Duration = Duration::from_secs(3);
 
-/// Folder of the demo, reserved for this process.
+/// The demo's folder, locked by this process.
 #[derive(Debug)]
 pub(super) struct DemoFolder {
     pub(super) path: PathBuf,
@@ -31,7 +33,7 @@ pub(super) struct DemoFolder {
 
 impl DemoFolder {
     /// Creates and locks the folder; returns `None` if another process holds it.
-    pub(super) fn claim() -> CliResult<Option<Self>> {
+    pub(super) fn try_lock() -> CliResult<Option<Self>> {
         let path = path();
         let unusable = |error: io::Error| {
             let path = path.display();
@@ -45,7 +47,8 @@ impl DemoFolder {
         folder::check_private(&path).map_err(unusable)?;
 
         match Lock::take(&path) {
-            // The last holder may have deleted the file that this process has locked.
+            // A demo that was just ending may have deleted the lock file after we opened it. A lock
+            // on a deleted file keeps nobody out, so this attempt counts as failed.
             Ok(_lock) if Holder::find(&path).is_none() => Ok(None),
             Ok(lock) => Ok(Some(Self { path, _lock: lock })),
             Err(LockFailure::Held(_)) => Ok(None),
@@ -53,9 +56,9 @@ impl DemoFolder {
         }
     }
 
-    /// Deletes the folders of the nodes, each once its node has ended.
+    /// Deletes the nodes' data folders, waiting for any node that is still running.
     pub(super) async fn clear(&self) -> CliResult<()> {
-        retry(PATIENCE, || async {
+        retry(SETUP_TIMEOUT, || async {
             remove_subfolders(&self.path).map_err(cannot("delete the demo"))
         })
         .await
@@ -105,7 +108,7 @@ pub(super) fn port() -> CliResult<u16> {
     port_in(&path()).ok_or(CliError::NoDemo)
 }
 
-/// Returns the port in the endpoint file of `folder`.
+/// Returns the port from the endpoint file, `control.json`, in `folder`.
 pub(super) fn port_in(folder: &Path) -> Option<u16> {
     let Ok(Some(endpoint)) = Endpoint::find(folder) else { return None };
     let port = endpoint.url.rsplit(':').next()?;
@@ -113,11 +116,13 @@ pub(super) fn port_in(folder: &Path) -> Option<u16> {
 }
 
 /// Deletes the folder after the demo was killed, unless a new demo has taken it over.
+///
+/// This is the whole job of the `cleanup` child process.
 pub(super) async fn clean_up_after_parent() -> CliResult<()> {
     process::parent_ended().await;
 
     // A lock that stays held belongs to a new demo. This process then exits with success.
     let demo_folder =
-        retry(UNLOCK_TIME, || async { DemoFolder::claim()?.ok_or(CliError::Exit(0)) }).await?;
+        retry(UNLOCK_TIME, || async { DemoFolder::try_lock()?.ok_or(CliError::Exit(0)) }).await?;
     demo_folder.remove().await
 }

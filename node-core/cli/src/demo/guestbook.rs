@@ -39,7 +39,7 @@ const MAX_BOOK_LEN: u64 = 256 << 10;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Book {
-    /// Computer that has answered.
+    /// Computer on which the guest book runs now.
     pub(super) computer: String,
     /// Entries, the newest first.
     pub(super) entries: Vec<Entry>,
@@ -50,7 +50,7 @@ pub(super) struct Book {
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) text: String,
-    /// Computer that took the entry.
+    /// Computer on which the guest book ran when the entry was added.
     pub(super) computer: String,
 }
 
@@ -92,7 +92,8 @@ impl BookFile {
     }
 }
 
-/// Refuses a post of a foreign web page, which can reach the port without passing the gateway.
+/// Refuses a post that another website makes from the user's browser. The service must check this
+/// itself, because such a site can reach its port directly, without passing Covey's gateway.
 fn check_site(headers: &HeaderMap) -> HttpResult<()> {
     let site = headers.get("sec-fetch-site").and_then(|value| value.to_str().ok());
     if matches!(site, Some("cross-site" | "same-site")) {
@@ -105,14 +106,16 @@ fn disk_error(error: &io::Error) -> (StatusCode, String) {
     (StatusCode::INTERNAL_SERVER_ERROR, format!("The guest book cannot use its file: {error}"))
 }
 
-/// Serves the guest book, as an agent of a computer of the demo.
+/// Serves the guest book. One of the demo's nodes runs this as an agent.
 pub(super) async fn serve() -> CliResult<()> {
-    // The data folder of each node has the name of its computer.
+    // The node's data folder is named after its computer, which tells us where we are running.
     let home = PathBuf::from(variable(HostConfig::HOME_VARIABLE)?);
     let file = BookFile {
         path: PathBuf::from(variable(DataFolder::VARIABLE)?).join("entries.jsonl"),
         computer: home.file_name().unwrap_or_default().to_string_lossy().into_owned(),
     };
+
+    // Appending nothing creates the file if it is missing, so that an empty book can be read.
     file.append("").map_err(cannot("create the guest book"))?;
 
     let routes = Router::new()
@@ -194,12 +197,13 @@ fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;")
 }
 
-/// Reads the guest book through the gateway at `port`.
+/// Reads the guest book through the node or proxy at `port`, which finds it by its host name.
 pub(super) async fn read(port: u16) -> CliResult<Book> {
-    request(port, Method::GET, "").await
+    let empty_body = "";
+    request(port, Method::GET, empty_body).await
 }
 
-/// Adds an entry through the gateway at `port`.
+/// Adds an entry through the node or proxy at `port`.
 pub(super) async fn sign(port: u16, text: &str) -> CliResult<Book> {
     request(port, Method::POST, text).await
 }

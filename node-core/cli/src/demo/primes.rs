@@ -8,12 +8,12 @@ use tokio::time::sleep;
 
 use super::{
     cluster::Cluster,
-    process::{PATIENCE, retry},
+    process::{SETUP_TIMEOUT, retry},
 };
 use crate::{CliResult, out::Out};
 
 const SCHEDULE: &str = "count-primes";
-/// Length of a job: half of the schedule's minute, so that the charts rise and fall.
+/// Length of a job. One starts every minute, so half a minute makes the charts rise and fall.
 const RUN_TIME: Duration = Duration::from_secs(30);
 /// Work between two pauses. With [`PAUSE`], a job takes a fifth of one CPU.
 const BURST: Duration = Duration::from_millis(40);
@@ -30,7 +30,7 @@ pub(super) async fn schedule(cluster: &Cluster) -> CliResult<()> {
     let schedule = json!({ "name": SCHEDULE, "cron": "* * * * *", "work": work });
 
     // An attempt that reported an error may still have added the schedule.
-    retry(PATIENCE, || async {
+    retry(SETUP_TIMEOUT, || async {
         if cluster.desk.call::<ListSchedules>(json!({})).await?.is_empty() {
             cluster.desk.call::<AddSchedule>(schedule.clone()).await?;
         }

@@ -13,12 +13,13 @@ use tokio::{
 
 use crate::CliResult;
 
-/// Time for a process to start or to end, with room for an overloaded Raspberry Pi.
-pub(super) const PATIENCE: Duration = Duration::from_mins(1);
-/// Pause between two attempts; short beside the seconds that the start of the demo takes.
+/// Timeout for each step of starting or ending the demo, generous enough for a busy Raspberry Pi.
+pub(super) const SETUP_TIMEOUT: Duration = Duration::from_mins(1);
+/// Pause between two attempts. It is short compared to the seconds that the demo needs to start.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Returns the command for `covey demo process ROLE`, without the variables of the user's cluster.
+/// Returns the command for `covey demo process ROLE`. The `COVEY_*` environment variables are
+/// removed, because they are meant for the user's real cluster.
 pub(super) fn command(program: &Path, role: &str) -> Command {
     let mut command = Command::new(program);
     command.args(["demo", "process", role]);
@@ -30,7 +31,8 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
         }
     }
 
-    // Ctrl-C reaches the demo alone, which then ends its children in order.
+    // Detach the child from the terminal's Ctrl-C. Only the main process should get that signal,
+    // so that it can end its children in order.
     #[cfg(unix)]
     command.process_group(0);
     #[cfg(windows)]
@@ -39,7 +41,7 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
     command
 }
 
-/// Waits until standard input closes.
+/// Waits until standard input closes, which means that the parent process has ended.
 pub(super) async fn parent_ended() {
     let (sender, receiver) = oneshot::channel();
 

@@ -80,6 +80,7 @@ pub(super) struct Proxy {
     switching: tokio::sync::Mutex<()>,
     token: Token,
     port: u16,
+    /// Forwarded connections, and switches that are under way.
     tasks: TaskSet,
 }
 
@@ -178,6 +179,8 @@ impl Proxy {
         Some(SwitchComputer { computer: computer.name.to_owned(), on: true })
     }
 
+    /// Switches a computer on or off. Before switching it off, waits until the guest book's entries
+    /// have been copied, so that the failover loses none.
     async fn switch(&self, request: SwitchComputer) -> Response {
         let Some(computer) = self.cluster.named(&request.computer) else {
             return refusal("The demo has no such computer.", "Choose desk, attic or studio.");
@@ -213,7 +216,7 @@ impl Proxy {
         self.reached(Phase::Running).await;
 
         let is_api = request.uri().path().starts_with("/api/");
-        let Some(port) = self.cluster.own().and_then(Computer::port) else {
+        let Some(port) = self.cluster.user_computer().and_then(Computer::port) else {
             let why = "All computers of the demo are off.";
             if is_api {
                 return refusal(why, "Switch one on.");
@@ -239,7 +242,8 @@ async fn route(
 ) -> Response {
     *proxy.last_request.lock() = Instant::now();
 
-    // The node serves the host names of agents, and rejects foreign ones.
+    // Any other host name is either an agent's, such as `guestbook.localhost`, or unknown. The node
+    // serves the former and rejects the latter.
     if !is_loopback(header(&request, &HOST)) {
         return proxy.forward(request).await;
     }
@@ -248,12 +252,14 @@ async fn route(
     if let Some(name) = uri.path().strip_prefix("/api/command/") {
         return proxy.command(name, request).await;
     }
+
+    // Clients make the server prove that it knows the access token before they send that token.
     if let Some(nonce) = uri.path().strip_prefix("/api/proof/").and_then(unhex) {
         return proxy.token.proof(&nonce, proxy.port).into_response();
     }
 
-    // A node checks which user opens a login address. Here it would see only the proxy, so the
-    // proxy has to check the user itself.
+    // A one-time login address must not work for other users of this machine. A node checks who
+    // owns the connection, but here it would see only the proxy, so the proxy has to check.
     if uri.path().starts_with("/login/")
         && cfg!(target_os = "linux")
         && !sockets::is_own_client(client, proxy.port).unwrap_or(false)

@@ -51,6 +51,7 @@ pub(super) async fn guide(
     let mut shown = steps.borrow_and_update().clone();
     introduce(out, endpoint, &shown);
     if out.json {
+        // There is no prompt with `--json`, and returning would end the demo.
         return pending().await;
     }
 
@@ -103,7 +104,7 @@ fn command_line(action: &Action) -> String {
 /// Runs each typed line as a command of the demo, until the user leaves.
 async fn prompt(program: &Path) {
     let program = program.to_owned();
-    let (sender, left) = oneshot::channel();
+    let (sender, user_has_left) = oneshot::channel();
 
     // This is a plain thread, because a blocking task would keep the runtime from shutting down.
     thread::spawn(move || {
@@ -126,7 +127,8 @@ async fn prompt(program: &Path) {
         sender.send(())
     });
 
-    left.await.unwrap_or_default();
+    // An error means that the thread is gone, which ends the prompt too.
+    let _ = user_has_left.await;
 }
 
 /// Splits a typed line, in which `covey demo` is optional.
@@ -137,7 +139,8 @@ fn words_of(line: &str) -> Vec<String> {
     words.into_iter().skip_while(|word| word == "covey" || word == "demo").collect()
 }
 
-/// Returns `true` if this process may read its terminal. A read would stop a background job.
+/// Whether this process may read from its terminal. A background job, as in `covey demo &`, would
+/// be suspended if it tried.
 fn is_in_foreground() -> bool {
     #[cfg(unix)]
     return rustix::termios::tcgetpgrp(io::stdin()) == Ok(rustix::process::getpgrp());

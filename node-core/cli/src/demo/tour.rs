@@ -20,9 +20,10 @@ use super::{
 };
 use crate::CliResult;
 
-/// Interval at which each step looks at the cluster: as often as the panel asks.
+/// Interval at which each step polls the cluster. The panel polls the demo at the same rate.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Time for which a step keeps its text despite errors: longer than the election of a leader.
+/// How long a step hides errors and keeps its last text. Requests can fail while Raft elects a new
+/// leader, and this is longer than an election.
 const ERROR_DELAY: Duration = Duration::from_secs(10);
 
 /// Forms the cluster, and starts its agents and jobs.
@@ -41,12 +42,20 @@ pub(super) async fn run(cluster: &Cluster, steps: &watch::Sender<Vec<Step>>) {
     let titles = [failover::TITLE, vote::TITLE, auction::TITLE];
     steps.send_replace(titles.map(|title| Step::open(title, "Starting…", None)).to_vec());
 
+    // Number of computers that a step needs. Votes and auctions go through Raft.
+    let any_one = 1;
+    let majority = 2;
+
     let tour = Tour { cluster, steps };
     let mut rivals = Rivals::default();
     tokio::join!(
-        tour.follow(failover::TITLE, 1, async |own| failover::observe(cluster, own).await),
-        tour.follow(vote::TITLE, 2, async |own| vote::advance(cluster, own).await),
-        tour.follow(auction::TITLE, 2, async |own| rivals.advance(cluster, own).await),
+        tour.follow(failover::TITLE, any_one, async |computer| {
+            failover::observe(cluster, computer).await
+        }),
+        tour.follow(vote::TITLE, majority, async |computer| vote::advance(cluster, computer).await),
+        tour.follow(auction::TITLE, majority, async |computer| {
+            rivals.advance(cluster, computer).await
+        }),
     );
 }
 
@@ -56,7 +65,8 @@ struct Tour<'a> {
 }
 
 impl Tour<'_> {
-    /// Advances one step until it is done, while at least `min_computers` are on.
+    /// Calls `advance` with the user's computer and publishes the result, until the step is done.
+    /// The step pauses while fewer than `min_computers` are on.
     async fn follow(
         &self,
         title: &str,
@@ -66,13 +76,14 @@ impl Tour<'_> {
         let mut last_success = Instant::now();
 
         loop {
-            let result =
-                match self.cluster.own() {
-                    None => Ok(self.blocked_step(title, "All computers are off.")),
-                    Some(_) if self.cluster.running().len() < min_computers => Ok(self
-                        .blocked_step(title, "This needs a majority: two of the three computers.")),
-                    Some(own) => advance(own).await,
-                };
+            let result = match self.cluster.user_computer() {
+                None => Ok(self.blocked_step(title, "All computers are off.")),
+                Some(_) if self.cluster.running().len() < min_computers => {
+                    let text = "This needs a majority: two of the three computers.";
+                    Ok(self.blocked_step(title, text))
+                }
+                Some(user_computer) => advance(user_computer).await,
+            };
 
             match result {
                 Ok(step) if step.done => return self.publish(step),

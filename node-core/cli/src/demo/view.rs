@@ -17,7 +17,7 @@ pub(super) struct ComputerView {
     pub(super) on: bool,
 }
 
-/// Step of the tour, as the cluster shows it now.
+/// Current state of one step of the tour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Step {
     pub(super) title: String,
@@ -30,11 +30,21 @@ pub(super) struct Step {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 pub(super) enum Action {
+    /// Sign the guest book.
     Sign,
+    /// Read the guest book.
     Read,
     Switch(SwitchComputer),
-    Vote { session: u64, question: u64 },
-    Bid { computer: String, node: NodeId, minutes: u64, credits: u64 },
+    Vote {
+        session: u64,
+        question: u64,
+    },
+    Bid {
+        computer: String,
+        node: NodeId,
+        minutes: u64,
+        credits: u64,
+    },
 }
 
 /// Arguments of `demo.switch`.
@@ -45,6 +55,8 @@ pub(super) struct SwitchComputer {
 }
 
 impl Step {
+    /// Returns a step that the user has yet to complete. `action` is `None` if there is nothing
+    /// to click or type at the moment.
     pub(super) fn open(title: &str, text: impl Into<String>, action: Option<Action>) -> Self {
         Self { title: title.to_owned(), text: text.into(), done: false, action }
     }
@@ -55,7 +67,11 @@ impl Step {
 }
 
 impl Action {
-    pub(super) fn switch(computer: &str, on: bool) -> Self {
-        Self::Switch(SwitchComputer { computer: computer.to_owned(), on })
+    pub(super) fn switch_on(computer: &str) -> Self {
+        Self::Switch(SwitchComputer { computer: computer.to_owned(), on: true })
+    }
+
+    pub(super) fn switch_off(computer: &str) -> Self {
+        Self::Switch(SwitchComputer { computer: computer.to_owned(), on: false })
     }
 }

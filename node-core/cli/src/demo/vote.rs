@@ -14,14 +14,14 @@ use super::{
     cluster::Cluster,
     computer::Computer,
     primes,
-    process::{PATIENCE, retry},
+    process::{SETUP_TIMEOUT, retry},
     view::{Action, Step},
 };
 use crate::{CliError, CliResult};
 
 pub(super) const TITLE: &str = "Cast a vote";
 const SUBJECT: &str = "Run three more jobs now?";
-/// Agents that advise by the load of the machine.
+/// Names of the advisers, which base their opinion on the machine's load.
 const ADVISERS: [&str; 2] = ["ada", "ben"];
 /// Time for the answer: a day. After that, the demo asks again.
 const ANSWER_TIMEOUT_MS: u64 = 86_400_000;
@@ -31,10 +31,10 @@ pub(super) async fn start_advisers(cluster: &Cluster) -> CliResult<()> {
     for (name, computer) in ADVISERS.into_iter().zip([&cluster.desk, &cluster.studio]) {
         let spec = json!({ "name": name, "runtime": { "kind": "builtin", "agent": "delegate" } });
         let request = json!({ "spec": spec, "pin": computer.id(), "replace": true });
-        retry(PATIENCE, || cluster.desk.call::<StartAgent>(request.clone())).await?;
+        retry(SETUP_TIMEOUT, || cluster.desk.call::<StartAgent>(request.clone())).await?;
     }
 
-    retry(PATIENCE, || async {
+    retry(SETUP_TIMEOUT, || async {
         if running_advisers(&cluster.desk).await?.len() < ADVISERS.len() {
             return Err(CliError::TimedOut("the agents of the vote did not start".to_owned()));
         }
@@ -44,12 +44,15 @@ pub(super) async fn start_advisers(cluster: &Cluster) -> CliResult<()> {
 }
 
 /// Keeps a vote open until the user has answered, and then does what the user has decided.
-pub(super) async fn advance(cluster: &Cluster, own: &Computer) -> CliResult<Step> {
-    let sessions = own.call::<ListSessions>(json!({})).await?;
+pub(super) async fn advance(cluster: &Cluster, user_computer: &Computer) -> CliResult<Step> {
+    let sessions = user_computer.call::<ListSessions>(json!({})).await?;
     let votes = sessions.into_iter().filter(|session| session.subject == SUBJECT);
-    let Some(vote) = votes.max_by_key(|session| session.id) else { return open(own).await };
+    let Some(vote) = votes.max_by_key(|session| session.id) else {
+        return start_vote(user_computer).await;
+    };
 
-    let questions = own.call::<ListQuestions>(json!({})).await?;
+    // A vote is a session, and asks the user by means of a question that belongs to the session.
+    let questions = user_computer.call::<ListQuestions>(json!({})).await?;
     let question = questions.into_iter().find(|question| question.session == Some(vote.id));
     if let Some(answer) = question.as_ref().and_then(|question| question.answer.as_ref()) {
         let is_approved = answer == "approve" || answer.as_bool() == Some(true);
@@ -61,13 +64,13 @@ pub(super) async fn advance(cluster: &Cluster, own: &Computer) -> CliResult<Step
             ));
         }
 
-        own.call::<RunJobs>(json!({ "jobs": vec![primes::job(cluster); 3] })).await?;
+        user_computer.call::<RunJobs>(json!({ "jobs": vec![primes::job(cluster); 3] })).await?;
         return Ok(Step::done(TITLE, "You approved, so three more jobs were started.", None));
     }
 
     // The vote has ended without the user's answer, so the demo asks again.
     if vote.state != SessionState::Running {
-        return open(own).await;
+        return start_vote(user_computer).await;
     }
 
     let action = question.map(|question| Action::Vote { session: vote.id, question: question.id });
@@ -75,8 +78,8 @@ pub(super) async fn advance(cluster: &Cluster, own: &Computer) -> CliResult<Step
 }
 
 /// Starts a vote among the user and the advisers that are running.
-async fn open(own: &Computer) -> CliResult<Step> {
-    let mut participants = running_advisers(own).await?;
+async fn start_vote(user_computer: &Computer) -> CliResult<Step> {
+    let mut participants = running_advisers(user_computer).await?;
     participants.push("person:anyone".to_owned());
     let vote = json!({
         "protocol": "vote",
@@ -85,7 +88,7 @@ async fn open(own: &Computer) -> CliResult<Step> {
         "answer_timeout_ms": ANSWER_TIMEOUT_MS,
     });
 
-    own.call::<StartSession>(vote).await?;
+    user_computer.call::<StartSession>(vote).await?;
     Ok(Step::open(TITLE, "The vote begins.", None))
 }
 

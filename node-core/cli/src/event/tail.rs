@@ -22,13 +22,19 @@ const POLL_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub(super) async fn run(client: &Client, out: &Out, args: TailArgs) -> CliResult<()> {
     match args.from {
-        Some(from) => follow(client, out, from, args.once).await,
-        None => watch(client, out, args.lines).await,
+        Some(from) => poll_from_position(client, out, from, args.once).await,
+        None => follow_live_feed(client, out, args.lines).await,
     }
 }
 
-/// Prints every event after a position exactly once.
-async fn follow(client: &Client, out: &Out, mut position: String, once: bool) -> CliResult<()> {
+/// Prints every event after `position`, a cursor into the event log, without repeating any. With
+/// `once`, returns at the end of the log instead of waiting for new events.
+async fn poll_from_position(
+    client: &Client,
+    out: &Out,
+    mut position: String,
+    once: bool,
+) -> CliResult<()> {
     let mut names = node::names_for(client, out).await?;
 
     while !out.closed() {
@@ -77,7 +83,7 @@ async fn follow(client: &Client, out: &Out, mut position: String, once: bool) ->
 }
 
 /// Prints the newest events, then each new event.
-async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
+async fn follow_live_feed(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
     let mut names = node::names(client).await?;
     let mut feed = client.watch(&Topic::Events).await?;
     let mut is_first_frame = true;
@@ -100,14 +106,15 @@ async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
     Ok(())
 }
 
-/// Prints an event as text, and first reloads `names` if they lack its origin.
+/// Prints an event as text. Reloads `names` first if they lack the node that wrote the event.
 async fn print_event(
     client: &Client,
     out: &Out,
     event: &EventView,
     names: &mut NodeNameTable,
 ) -> CliResult<()> {
-    // The origin may have joined after the names were loaded.
+    // That node may have joined after the names were loaded. Changes to the cluster state come from
+    // the Raft group instead of a node, so reloading would not help for them.
     if !event.payload.is_cluster_change() && !names.contains(event.origin) {
         *names = node::names(client).await?;
     }

@@ -2,10 +2,15 @@
 //!
 //! Terminals are supported only on Unix. On other systems, the command always runs with pipes.
 
+use covey_types::exec::TerminalSize;
+
 #[cfg(not(unix))]
 pub(super) use other::{RawMode, Signals, size};
 #[cfg(unix)]
 pub(super) use unix::{RawMode, Signals, size};
+
+/// Size of a VT100, assumed where no size is known, as on a serial line.
+pub(super) const DEFAULT_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
 #[cfg(unix)]
 mod unix {
@@ -18,10 +23,10 @@ mod unix {
         sync::mpsc,
     };
 
-    /// Size of a VT100, assumed for a terminal that reports no size, such as a serial line.
-    const DEFAULT_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
+    use super::DEFAULT_SIZE;
 
-    /// Guard of the mode in which the terminal passes on every key, including Ctrl-C.
+    /// Keeps the terminal in raw mode until dropped. In that mode, every key is passed on to the
+    /// command, including Ctrl-C.
     #[derive(Debug)]
     pub(crate) struct RawMode {
         /// Settings that are restored on drop.
@@ -77,22 +82,24 @@ mod unix {
             })
         }
 
-        /// Sends each new size to `terminal` until a signal ends the command. Returns the exit code
-        /// that shells report for that signal.
-        pub(crate) async fn follow(
+        /// Waits for a signal that ends the command, and returns the exit code that shells report
+        /// for it. Meanwhile, each new window size is sent to `resizes`, if given.
+        pub(crate) async fn wait_for_termination(
             self,
-            terminal: Option<&mpsc::Sender<io::Result<ExecInput>>>,
+            resizes: Option<&mpsc::Sender<io::Result<ExecInput>>>,
         ) -> u8 {
             let Self { mut hangup, mut interrupt, mut terminate, mut resize } = self;
             let forward_sizes = async {
                 while resize.recv().await.is_some() {
-                    if let Some(input) = terminal
+                    if let Some(input) = resizes
                         && let Some(size) = size()
                     {
                         // The queue closes only when the command ends.
                         let _ = input.send(Ok(ExecInput::Resize(size))).await;
                     }
                 }
+
+                // Never finish, so that only one of the signals below ends the wait.
                 std::future::pending::<u8>().await
             };
 
@@ -136,7 +143,10 @@ mod other {
         }
 
         /// Waits for Ctrl-C, and returns the exit code that shells report for it.
-        pub(crate) async fn follow(self, _: Option<&mpsc::Sender<io::Result<ExecInput>>>) -> u8 {
+        pub(crate) async fn wait_for_termination(
+            self,
+            _: Option<&mpsc::Sender<io::Result<ExecInput>>>,
+        ) -> u8 {
             if ctrl_c().await.is_err() {
                 std::future::pending::<()>().await;
             }

@@ -34,37 +34,39 @@ use crate::{
 /// Interval at which the progress is read; most steps take about a second.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(400);
 
-/// Habits that an adoption changes.
-const HABITS: [&str; 4] = [
-    "After a reboot, the stack starts only when Covey does: see `covey service --help`.",
+/// Advice on what the user has to do differently once Covey runs the stack.
+const ADOPTION_ADVICE: [&str; 4] = [
+    "After a reboot, the stack starts only when Covey does: see `covey autostart --help`.",
     "After the adoption, use `covey apply` instead of `docker compose up`, which can take the stack down.",
     "In backup scripts, use `covey restart` instead of `docker compose start`, which can leave a service off.",
     "They should also use `covey exec` instead of `docker exec`, which fails during a snapshot.",
 ];
 
-/// Lists the stacks of Compose, or adopts one after consent.
+/// Adopts the named stack after consent. Without a name, lists the stacks that Compose runs.
 pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
     let Some(stack) = &args.stack else { return list(client, out).await };
 
-    let preview = read_plan(client, stack, args).await?;
+    let preview = request_plan(client, stack, args).await?;
     let (Some(plan), Some(comparison)) = (preview.plan, preview.comparison) else {
         let cause = preview.error.map(|error| error.message).unwrap_or_default();
         return Err(CliError::Failed(format!(
-            "{cause}; `covey adopt` lists the stacks, `--file` names a compose file, and missing \
-             variables are taken from your shell"
+            "{cause}; check the name with `covey adopt`, give the compose file with `--file`, or \
+             export missing variables in your shell"
         )));
     };
 
     let adopted = plan.agents.iter().find(|agent| agent.adoption.is_some());
     let Some(name) = adopted.map(|agent| agent.spec.name.clone()) else {
         return Err(CliError::Failed(format!(
-            "{stack} cannot be adopted: either Covey has an agent of that name (choose another \
-             with `--prefix`), or no container and no volume of it is here (use `covey apply`)"
+            "{stack} cannot be adopted. If Covey already has an agent with that name, add \
+             `--prefix`. If the stack has no containers or volumes on this computer, use `covey \
+             apply`"
         )));
     };
 
-    let description = text::describe_comparison(&plan, &comparison, false);
-    if args.consent.plan || !out.json {
+    let prune = false;
+    let description = text::describe_comparison(&plan, &comparison, prune);
+    if args.consent.dry_run || !out.json {
         let json = json!({ "plan": plan.without_secrets(), "comparison": comparison });
         out.result(&json, || description);
     }
@@ -84,7 +86,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let rows: Vec<_> = found.stacks.iter().map(|stack| stack_row(stack, &names)).collect();
 
     if rows.is_empty() {
-        out.result(&found, || "No stack of Docker Compose was found.".to_owned());
+        out.result(&found, || "Covey found no Docker Compose stacks.".to_owned());
     } else {
         out.result(&found, || table(&["STACK", "COMPUTER", "CONTAINERS", "FILE"], &rows));
         out.note("to adopt one, run `covey adopt STACK` on its computer");
@@ -111,7 +113,7 @@ fn stack_row(stack: &FoundStack, names: &NodeNameTable) -> Vec<String> {
 ///
 /// The node lacks the variables of the user's shell, and may be unable to read the user's files.
 /// The request is therefore repeated with whatever was missing, until there is nothing to add.
-async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<ImportPreview> {
+async fn request_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<ImportPreview> {
     let file = args
         .file
         .as_deref()
@@ -130,6 +132,7 @@ async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<
         let preview = client.request_within(&request, MAX_TIMEOUT).await?;
         let sent = request.clone();
 
+        // Add the missing variables that our environment has.
         let mut unset = preview.plan.as_ref().map(unset_variables).unwrap_or_default();
         if let Some(error) = &preview.error {
             unset.extend(error.variables.clone());
@@ -140,6 +143,7 @@ async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<
             }
         }
 
+        // Add the contents of the file that the node could not read.
         if let Some(error) = &preview.error
             && let Some(path) = &error.unreadable
             && path.is_file()
@@ -154,6 +158,7 @@ async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<
     }
 }
 
+/// Returns the variables that the compose file uses, but for which the node had no value.
 fn unset_variables(plan: &ImportPlan) -> Vec<String> {
     let mut names = Vec::new();
     for note in &plan.notes.0 {
@@ -174,7 +179,7 @@ pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
     };
 
     let mut lines = vec![format!("Adoption of {}:", agent.spec.name), procedure.to_owned()];
-    lines.extend(HABITS.map(|sentence| format!("  {sentence}")));
+    lines.extend(ADOPTION_ADVICE.map(|sentence| format!("  {sentence}")));
     lines.extend(adoption.differences.iter().map(|sentence| format!("  {sentence}")));
 
     for (service, files) in &adoption.written_files {
@@ -197,13 +202,14 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
     let preview =
         client.request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT).await?;
 
-    if args.consent.plan || (!out.json && preview.obstacles.is_empty()) {
+    if args.consent.dry_run || (!out.json && preview.obstacles.is_empty()) {
         out.result(&preview, || describe_release(args, &preview));
     }
     if !may_proceed(out, &args.consent, &preview.obstacles, &format!("Release {name}?"))? {
         return Ok(());
     }
 
+    // If the stack was changed while Covey ran it, the user's compose files need those changes too.
     let write_files = !args.keep_files && !preview.diffs.is_empty();
     let request = ReleaseStack { name: name.clone(), write_files };
     let work = client.request_within(&request, MAX_TIMEOUT);
@@ -230,35 +236,36 @@ fn describe_release(args: &ReleaseArgs, preview: &ReleasePreview) -> String {
 
     if !preview.diffs.is_empty() {
         let heading = if args.keep_files {
-            "Your files will lack these changes, so Compose may run old software on newer data:"
+            "Your files won't get these changes, so Compose may run old software on newer data:"
         } else {
             "Your files get these changes, with a backup of each, unless you add `--keep-files`:"
         };
         lines.push(heading.to_owned());
         lines.extend(text::diff_lines(&preview.diffs).iter().map(|line| format!("  {line}")));
     }
-    if args.consent.plan {
+    if args.consent.dry_run {
         lines.extend(preview.obstacles.iter().map(|text| format!("Cannot be released: {text}")));
     }
 
     lines.join("\n")
 }
 
-/// Returns `true` if the plan is to be executed; asks unless the arguments decide that.
+/// Returns whether to carry out the plan. Asks `question` unless `--yes` or `--dry-run` is given.
 fn may_proceed(
     out: &Out,
     consent: &ImportConsent,
     obstacles: &[String],
     question: &str,
 ) -> CliResult<bool> {
-    if consent.plan {
+    if consent.dry_run {
         return Ok(false);
     }
     if !obstacles.is_empty() {
         return Err(CliError::Failed(obstacles.join("; ")));
     }
     if !consent.yes && (out.json || !io::stdin().is_terminal()) {
-        let text = "add `--yes` to proceed, or `--plan` to see the plan alone";
+        let text =
+            "nothing was changed; add `--yes` to go ahead, or `--dry-run` to only see the plan";
         return Err(CliError::Usage(text.to_owned()));
     }
 
@@ -269,7 +276,8 @@ fn may_proceed(
     Ok(agrees)
 }
 
-/// Waits for `work`, and prints each step of the `stacks`, and each tenth of a copy.
+/// Waits for `work`, and meanwhile prints the progress of `stacks`: a line for each new step, and
+/// a line for every ten percent while data is copied.
 pub(super) async fn with_progress<T>(
     client: &Client,
     out: &Out,
@@ -277,7 +285,7 @@ pub(super) async fn with_progress<T>(
     work: impl Future<Output = T>,
 ) -> T {
     let report = async {
-        // Last printed position of each stack, so that no line is repeated.
+        // The step and tenth that were last printed for each stack, so that no line is repeated.
         let mut shown = BTreeMap::new();
         loop {
             sleep(PROGRESS_INTERVAL).await;

@@ -7,11 +7,12 @@ use covey_node::control::ListModels;
 use crate::{CliError, CliResult, client::Client};
 
 /// Error message for `--running` if no model server is found.
-pub(super) const NO_SERVER_MESSAGE: &str = "no further model server answers on this computer; \
-     one that has started is found within seconds, and `docs/models.md` tells how to share a \
-     server at another port";
+pub(super) const NO_SERVER_MESSAGE: &str = "found no new model server on this computer; \
+     if you just started one, try again in a few seconds. For a server on an unusual port, see \
+     `docs/how-to/share-models.md`";
 
-/// Returns the agents that share the servers of this computer.
+/// Returns a plan with one agent for each *offer*: a model server that the node has found on this
+/// computer, and that is not shared yet.
 pub(super) async fn plan(client: &Client) -> CliResult<ImportPlan> {
     let offers = client.request(&ListModels {}).await?.offers;
     let agents =

@@ -1,8 +1,9 @@
-//! Implements the commands that print, edit and compare the compose text of a stack.
+//! Implements `covey stack`, which prints, edits and compares a stack's compose files.
 //!
-//! A stack is an agent made of containers. The cluster stores its compose text, which can come to
-//! differ from the user's original file. A change to the text is sent as a *draft*: the node turns
-//! the draft into a plan, and applies it after the user has seen the plan and agreed.
+//! A stack is an agent made of containers. The cluster keeps its own copy of the compose files,
+//! the *stored text*, which can come to differ from the user's *original files* on disk. A change
+//! to the stored text is sent as a *draft*: the node turns the draft into a plan, and applies it
+//! after the user has seen the plan and agreed.
 
 use std::{
     env, fs,
@@ -17,11 +18,12 @@ use covey_node::control::{
     PlanStack, SaveStackFile, StackDraft, StackText,
 };
 use covey_types::Name;
+use serde_json::json;
 
 use super::text;
 use crate::{
     CliError, CliResult,
-    args::{FileTransfer, StackTextVerb, TextSelector},
+    args::{FileTransfer, ImportConsent, StackTextVerb, TextSelector},
     client::{Client, MAX_TIMEOUT},
     out::{Out, table},
 };
@@ -29,37 +31,38 @@ use crate::{
 /// Editor for a user who has chosen none.
 const DEFAULT_EDITOR: &str = if cfg!(windows) { "notepad" } else { "vi" };
 
-/// Change to a stack or to its file, which needs the user's consent.
+/// Command that changes a stack's stored text or its original files, with the user's consent.
 struct StackChange<'a> {
     client: &'a Client,
     out: &'a Out,
     name: Name,
-    /// `true` if the user has consented beforehand.
-    yes: bool,
+    consent: ImportConsent,
 }
 
-/// Executes a command about the text of a stack.
+/// Executes a subcommand of `covey stack`.
 pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliResult<()> {
-    let change = |name, yes| StackChange { client, out, name, yes };
+    let change = |name, consent| StackChange { client, out, name, consent };
 
     match verb {
         StackTextVerb::Cat { text, number } => print(client, out, text, number).await,
-        StackTextVerb::Edit { text, reset, yes } => {
+        StackTextVerb::Edit { text, reset, consent } => {
             let draft = StackDraft { reset: Some(reset), ..StackDraft::default() };
-            change(text.stack, yes).edit(text.file.as_deref(), draft).await
+            change(text.stack, consent).edit(text.file.as_deref(), draft).await
         }
-        StackTextVerb::Env { text, set, unset, yes } => {
-            change(text.stack, yes).variables(text.file.as_deref(), &set, &unset).await
+        StackTextVerb::Env { text, set, unset, consent } => {
+            change(text.stack, consent).variables(text.file.as_deref(), &set, &unset).await
         }
         StackTextVerb::Diff { stack, number } => diff(client, out, stack, number).await,
-        StackTextVerb::Load(FileTransfer { stack, yes }) => {
+        StackTextVerb::Load(FileTransfer { stack, consent }) => {
+            // Replace the stored text with the original files.
             let draft = StackDraft { base: DraftBase::File, ..StackDraft::default() };
-            change(stack, yes).apply(draft).await
+            change(stack, consent).apply(draft).await
         }
-        StackTextVerb::Save(FileTransfer { stack, yes }) => change(stack, yes).save().await,
-        StackTextVerb::Home(FileTransfer { stack, yes }) => {
-            let change = change(stack, yes);
-            let base = DraftBase::NewHome { revision: change.read().await?.revision };
+        StackTextVerb::Save(FileTransfer { stack, consent }) => change(stack, consent).save().await,
+        StackTextVerb::Home(FileTransfer { stack, consent }) => {
+            // Make this computer the stack's home: the computer to which its paths refer.
+            let change = change(stack, consent);
+            let base = DraftBase::NewHome { revision: change.fetch_stored_text().await?.revision };
             change.apply(StackDraft { base, ..StackDraft::default() }).await
         }
         StackTextVerb::Cancel { stack: name } => {
@@ -70,7 +73,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
     }
 }
 
-/// Compares the stored text with an earlier `version`, or else with the user's file.
+/// Compares the stored text with an earlier `version`, or else with the original files.
 async fn diff(client: &Client, out: &Out, name: Name, version: Option<u32>) -> CliResult<()> {
     let diffs = match version {
         Some(from) => client.request(&CompareStackVersions { name, from, to: None }).await?,
@@ -90,7 +93,7 @@ async fn print(
     version: Option<u32>,
 ) -> CliResult<()> {
     let stored = client.request(&GetStackText { name: selector.stack, version }).await?;
-    let file = select(&stored, selector.file.as_deref())?;
+    let file = select_file(&stored, selector.file.as_deref())?;
     if out.json {
         out.result(&stored, String::new);
         return Ok(());
@@ -107,15 +110,18 @@ async fn print(
 }
 
 impl StackChange<'_> {
-    async fn read(&self) -> CliResult<StackText> {
+    /// Fetches the current stored text. Drafts quote its `revision`, so that the node can reject
+    /// them if somebody else has changed the text meanwhile.
+    async fn fetch_stored_text(&self) -> CliResult<StackText> {
         self.client.request(&GetStackText { name: self.name.clone(), version: None }).await
     }
 
-    /// Opens a file of the stack in the user's editor, and applies the result.
+    /// Opens a copy of a stored file in the user's editor, and applies the result. If that fails,
+    /// the user may correct the copy and try again.
     async fn edit(&self, file: Option<&str>, draft: StackDraft) -> CliResult<()> {
         let failed = |error: io::Error| CliError::Failed(format!("cannot edit the text: {error}"));
-        let stored = self.read().await?;
-        let file = select(&stored, file)?;
+        let stored = self.fetch_stored_text().await?;
+        let file = select_file(&stored, file)?;
 
         let copy = tempfile::Builder::new().prefix("covey-").suffix(".yaml").tempfile();
         let path = copy.map_err(failed)?.into_temp_path();
@@ -129,7 +135,7 @@ impl StackChange<'_> {
                 return Ok(());
             };
 
-            let may_ask = !self.yes && !self.out.json && io::stdin().is_terminal();
+            let may_ask = !self.consent.yes && !self.out.json && io::stdin().is_terminal();
             let edits_again =
                 may_ask && self.out.confirm(&format!("{error}\nEdit the text again?"));
             if !edits_again {
@@ -141,14 +147,15 @@ impl StackChange<'_> {
         }
     }
 
-    /// Sets and removes variables; without any, lists them.
+    /// Sets and removes variables in the stack's environment files. If `set` and `unset` are both
+    /// empty, lists the variables instead.
     async fn variables(
         &self,
         file: Option<&str>,
         set: &[String],
         unset: &[String],
     ) -> CliResult<()> {
-        let StackText { revision, variables: mut stored, .. } = self.read().await?;
+        let StackText { revision, variables: mut stored, .. } = self.fetch_stored_text().await?;
         stored.retain(|variable| file.is_none_or(|file| variable.file == file));
 
         if set.is_empty() && unset.is_empty() {
@@ -161,17 +168,18 @@ impl StackChange<'_> {
             return Ok(());
         }
 
-        // A variable that exists already stays in its file.
-        let variable = |name: &str, value| {
+        // Builds the edit of one variable, where a value of `None` removes it. An existing variable
+        // stays in its file. A new one goes into `file`; an empty name stands for `.env`.
+        let variable_edit = |name: &str, value| {
             let known = stored.iter().find(|variable| variable.name == name);
             let file = known.map(|variable| variable.file.as_str()).or(file).unwrap_or_default();
             StackVariable { file: file.to_owned(), name: name.to_owned(), value }
         };
 
-        let mut variables: Vec<_> = unset.iter().map(|name| variable(name, None)).collect();
+        let mut variables: Vec<_> = unset.iter().map(|name| variable_edit(name, None)).collect();
         for entry in set {
             let (name, value) = parse_assignment(entry)?;
-            variables.push(variable(name, Some(value)));
+            variables.push(variable_edit(name, Some(value)));
         }
 
         let base = DraftBase::Stored { revision };
@@ -195,14 +203,16 @@ impl StackChange<'_> {
             return Err(CliError::Failed(comparison.obstacles.join("; ")));
         }
 
-        // These commands have no option to choose the class of a mount, so the plan offers none.
+        // The description would suggest `--mount` for a mount with several choices. These commands
+        // lack that option, so hide the choices.
         for agent in &mut plan.agents {
             for mount in &mut agent.mounts {
                 mount.choices.clear();
             }
         }
 
-        let description = text::describe_comparison(&plan, &comparison, false);
+        let prune = false;
+        let description = text::describe_comparison(&plan, &comparison, prune);
         if !self.confirm(&description, "Apply this plan?")? {
             return Ok(());
         }
@@ -218,12 +228,19 @@ impl StackChange<'_> {
         }
     }
 
-    /// Overwrites the user's files with the stored text, after consent.
+    /// Overwrites the original files with the stored text, after consent.
     async fn save(&self) -> CliResult<()> {
+        // The differences are sent back with the request to save, so that the node overwrites only
+        // what the user has seen.
         let seen = self.client.request(&CompareStackFile { name: self.name.clone() }).await?;
+        if seen.is_empty() && self.consent.dry_run {
+            self.out.done("nothing to change");
+            return Ok(());
+        }
+
         let description = format!(
             "The files in {} get these changes:\n{}",
-            self.read().await?.folder,
+            self.fetch_stored_text().await?.folder,
             text::diff_lines(&seen).join("\n")
         );
 
@@ -236,14 +253,19 @@ impl StackChange<'_> {
 
     /// Shows a change, and returns `true` if the user consents to it.
     fn confirm(&self, description: &str, question: &str) -> CliResult<bool> {
+        if self.consent.dry_run {
+            self.out.result(&json!({ "description": description }), || description.to_owned());
+            return Ok(false);
+        }
+
         if !self.out.json {
             self.out.line(description);
         }
-        if !self.yes && (self.out.json || !io::stdin().is_terminal()) {
+        if !self.consent.yes && (self.out.json || !io::stdin().is_terminal()) {
             return Err(CliError::Usage("add `--yes` to make this change".to_owned()));
         }
 
-        let consents = self.yes || self.out.confirm(question);
+        let consents = self.consent.yes || self.out.confirm(question);
         if !consents {
             self.out.note("nothing was changed");
         }
@@ -264,7 +286,7 @@ fn parse_assignment(entry: &str) -> CliResult<(&str, String)> {
 }
 
 /// Returns the compose file of this name, or else the first one.
-fn select<'a>(stored: &'a StackText, name: Option<&str>) -> CliResult<&'a StackFile> {
+fn select_file<'a>(stored: &'a StackText, name: Option<&str>) -> CliResult<&'a StackFile> {
     let selected = match name {
         Some(name) => stored.files.iter().find(|file| file.name == name),
         None => stored.files.first(),

@@ -51,9 +51,12 @@ fn invalid_file_is_refused_with_the_position_of_the_error() {
     for (text, error) in [
         ("services:\n  web:\n    image: a\n    image: b\n", "line 4: the key image"),
         ("services:\n  web: &web\n    labels: *web\n", "line 3: a value contains itself"),
-        ("services: {}\n---\nservices: {}\n", "line 3: a second document"),
+        ("services: {}\n---\nservices: {}\n", "line 3: the file has a second YAML document"),
         ("services:\n  web:\n    image: ${TAG:?set it}\n", "line 3: the variable TAG is required"),
-        ("services:\n  web:\n    image: a\n    ports: [http]\n", "web: ports: \"http\" is no port"),
+        (
+            "services:\n  web:\n    image: a\n    ports: [http]\n",
+            "web: ports: \"http\" is not a port",
+        ),
         ("volumes: {}\n", "the file has no `services`"),
         (
             "services:\n  a: { image: x, depends_on: [b] }\n  b: { image: x, depends_on: [a] }\n",

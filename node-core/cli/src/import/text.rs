@@ -146,6 +146,7 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
         }
     }
 
+    // These keys of the imported file were carried over into the agents.
     let supported_keys: BTreeSet<&str> =
         plan.agents.iter().flat_map(|agent| &agent.taken_over).map(String::as_str).collect();
     if !supported_keys.is_empty() {
@@ -170,7 +171,8 @@ fn schedule_table(plan: &ImportPlan) -> String {
     table(&["SCHEDULE", "CRON", "RUNS"], &rows)
 }
 
-/// Returns the row of an agent, or a row for each service of a project.
+/// Returns the table rows of an agent: a single row or, for a stack (`Runtime::Project`), a row for
+/// each of its services.
 fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
     let spec = &agent.spec;
 
@@ -204,6 +206,7 @@ fn service_row(spec: &AgentSpec, service: &str, workload: String, ports: &[&Port
     vec![service.to_owned(), format!("{}{replicas}", spec.name), workload, addresses(spec, ports)]
 }
 
+/// Lists the files, ports, secrets and privileges that an agent would get.
 fn access_lines(agent: &ImportedAgent) -> Vec<String> {
     let service = clean(&agent.service);
     agent
@@ -228,7 +231,11 @@ fn access_text(access: &ImportAccess) -> String {
         ImportAccess::Privilege { name } => name.clone(),
         ImportAccess::Secret { name } => format!("the secret {name}"),
         ImportAccess::Variable { name, source, is_secret } => {
-            let storage = if *is_secret { "as a secret" } else { "which every member can read" };
+            let storage = if *is_secret {
+                "as a secret"
+            } else {
+                "which every computer in the cluster can read"
+            };
             match source {
                 Some(source) => format!("{name} from {source}, {storage}"),
                 None => format!("{name}, {storage}"),

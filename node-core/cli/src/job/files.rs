@@ -1,5 +1,7 @@
-//! Uploads the files, the standard input and long commands of jobs to the node's content store, as
-//! tar archives.
+//! Uploads a job's input to the node: its files, its standard input, and overlong arguments.
+//!
+//! Each upload is a tar archive. The node stores it and returns a `ContentId`, by which the job's
+//! specification refers to it.
 
 use std::{
     ffi::OsString,
@@ -18,8 +20,8 @@ use crate::{CliError, CliResult, client::Client, out::Out};
 
 /// Time after which the command prints that it waits for the end of standard input.
 const INPUT_NOTE_DELAY: Duration = Duration::from_secs(1);
-/// Maximum size in bytes of the command in a specification, as JSON. This is half the limit for the
-/// parameters of a task.
+/// Maximum size in bytes of the command in a job's specification, as JSON. The specification is
+/// sent as the parameters of a task, and this leaves half of their size limit for the other fields.
 const MAX_COMMAND_LEN: usize = 16 << 10;
 
 /// Uploads files and folders to the node; returns `None` if `paths` is empty.
@@ -78,8 +80,8 @@ async fn buffer_input(out: &Out) -> io::Result<(File, u64)> {
 
 /// Returns `base_spec` with the command `words`.
 ///
-/// The first word that exceeds `MAX_COMMAND_LEN` or is not UTF-8, and all words after it, are
-/// uploaded to the node as a file instead.
+/// A specification can hold only UTF-8, and only up to `MAX_COMMAND_LEN`. The first word that does
+/// not fit, and all words after it, are therefore uploaded to the node as a file.
 pub(super) async fn with_command(
     client: &Client,
     words: &[OsString],
@@ -87,7 +89,9 @@ pub(super) async fn with_command(
 ) -> CliResult<JobSpec> {
     let command = inline_words(words);
     if command.is_empty() {
-        return Err(CliError::Usage("the name of the program is too long, or no UTF-8".to_owned()));
+        return Err(CliError::Usage(
+            "the program's name is too long, or isn't valid UTF-8".to_owned(),
+        ));
     }
 
     // In the uploaded file, each word ends with a NUL byte.

@@ -36,13 +36,14 @@ use crate::{CliError, CliResult, args::MapArgs, client::Client, out::Out};
 /// Maximum number of jobs in a message. The node accepts this many even of the largest jobs.
 const MAX_JOBS_PER_MESSAGE: usize = 32;
 
-/// Source of the specifications of the jobs.
+/// Builds the specification of each job when the node asks for it.
 struct JobSource<'a> {
     client: &'a Client,
     /// Settings that all jobs of the map share.
     common: JobSpec,
     command: &'a MapCommand,
-    /// Number of open jobs; `None` until the first job is submitted.
+    /// Number of *open* jobs, which are submitted but have not ended. `None` until the first job is
+    /// submitted.
     open: watch::Sender<Option<usize>>,
 }
 
@@ -50,6 +51,8 @@ struct JobSource<'a> {
 pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<()> {
     let MapArgs { send, fetch, jobs, keep_going, null, name, detach, job, command: words } = args;
     let mut command = MapCommand::parse(&words, &send, &fetch)?;
+
+    // Without a list of arguments after `:::`, the arguments come from standard input.
     if command.lists.is_empty() {
         let separator = if null { b'\0' } else { b'\n' };
         command.lists.push(read_arguments(separator).await?);
@@ -110,7 +113,7 @@ async fn follow(
 
     // Requested indexes go into this queue, and come out of `specs` once their files are uploaded.
     // The queue has room for the highest value of `--jobs`.
-    let (wanted, indexes) = mpsc::channel(u16::MAX.into());
+    let (index_queue, indexes) = mpsc::channel(u16::MAX.into());
     let mut specs = pin!(source.specs(indexes).ready_chunks(MAX_JOBS_PER_MESSAGE));
     let mut open = BTreeSet::new();
 
@@ -125,7 +128,7 @@ async fn follow(
                             open.insert(index);
                             jobs.push((index, Some(spec)));
                         }
-                        // Unreadable files fail only their own job, which is skipped.
+                        // Unreadable files fail only their own job. `None` makes the node skip it.
                         Err(error) if keep_going && is_unreadable(&error) => {
                             output.add(index, Err(error));
                             jobs.push((index, None));
@@ -140,7 +143,7 @@ async fn follow(
             reply = socket.next() => match reply? {
                 JobReply::Wanted(indexes) => {
                     for index in indexes {
-                        wanted.try_send(index).map_err(CliError::malformed)?;
+                        index_queue.try_send(index).map_err(CliError::malformed)?;
                     }
                 }
                 JobReply::Results(jobs) => {
@@ -177,13 +180,13 @@ async fn read_arguments(separator: u8) -> CliResult<Vec<OsString>> {
     arguments.map_err(|source| CliError::Io { what: "read standard input", source })
 }
 
-/// Returns `true` if the files of a single job are the cause of an error.
+/// Whether an error comes from one job's own files, rather than from the node or the connection.
 fn is_unreadable(error: &CliError) -> bool {
     matches!(error, CliError::Usage(_) | CliError::Failed(_))
 }
 
 impl JobSource<'_> {
-    /// Returns the jobs with the received indexes. Their files are uploaded one after the other.
+    /// Yields the specification for each index that arrives, uploading one job's files at a time.
     fn specs(
         &self,
         mut indexes: mpsc::Receiver<usize>,
@@ -204,8 +207,10 @@ impl JobSource<'_> {
     }
 }
 
-/// Runs `send`, and retries it while the node's content store is full and open jobs may still free
-/// space. `open` is the number of these jobs.
+/// Runs the upload `send`, and retries it while the node has no room for the files.
+///
+/// The node deletes a job's files after the job has ended, so waiting helps as long as this map has
+/// open jobs, which `open` counts. Before the first job, there is nothing to wait for.
 async fn retry_while_full<T, S: Future<Output = CliResult<T>>>(
     open: &watch::Sender<Option<usize>>,
     mut send: impl FnMut() -> S,

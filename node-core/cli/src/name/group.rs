@@ -1,14 +1,14 @@
 //! Implements `covey name group` and `covey name namespace`.
 //!
 //! A group is a name that any number of agents or nodes can join. A namespace is a set of names
-//! that share a backend, and that can be removed together.
+//! that are replicated in the same way (their *backend*), and that can be removed together.
 
 use covey_node::control::{
     CleanNamespace, JoinGroup, LeaveGroup, ListGroups, ListMembers, ListNamespaces, SetNamespace,
 };
 use covey_node_logic::name_registry::NamespaceView;
 
-use super::{fields, metadata, watch::member_name};
+use super::{metadata, metadata_text, watch::member_name};
 use crate::{
     CliError, CliResult,
     args::{GroupVerb, NamespaceVerb},
@@ -37,7 +37,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResul
                 let mut lines = Vec::new();
                 for member in &members {
                     let name = member_name(member, &names);
-                    lines.push(format!("{name}  {}", fields(&member.metadata)));
+                    lines.push(format!("{name}  {}", metadata_text(&member.metadata)));
                 }
                 lines.join("\n")
             });
@@ -68,7 +68,8 @@ pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) 
         }
         NamespaceVerb::Clean { yes: false, namespace } => {
             return Err(CliError::Failed(format!(
-                "this removes all names and agents of {namespace} on every node; confirm with --yes"
+                "this removes all names and agents in {namespace} on every computer; confirm with \
+                 --yes"
             )));
         }
         NamespaceVerb::Clean { namespace, .. } => {

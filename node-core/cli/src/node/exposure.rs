@@ -15,23 +15,23 @@ use crate::{
     text::NodeNameTable,
 };
 
-/// Prints what the present or former member that `text` names has held.
-pub(super) async fn show(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    let node = find_node::member(client, text).await?;
+/// Prints the exposure of a member, which may have been removed already.
+pub(super) async fn show(client: &Client, out: &Out, member: &str) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
     print_report(client, out, node).await
 }
 
-/// Removes the lost member that `text` names, and prints what it has held.
+/// Removes a lost or stolen member from the cluster, and prints its exposure.
 pub(super) async fn remove_lost(
     client: &Client,
     out: &Out,
-    text: &str,
+    member: &str,
     force: bool,
 ) -> CliResult<()> {
-    let node = find_node::member(client, text).await?;
+    let node = find_node::member(client, member).await?;
     client.request_within(&RevokeMember { node, force, lost: true }, client::MAX_TIMEOUT).await?;
 
-    out.note(&format!("removed {text}, and revoked all invites and join keys"));
+    out.note(&format!("removed {member}, and revoked all invites and join keys"));
     out.note(&format!("to see this report again: covey node exposure {node}"));
     print_report(client, out, node).await
 }
@@ -60,6 +60,7 @@ fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
     ];
 
     if held.is_removed {
+        // These members have not learned of the removal yet.
         lines.push(format!("not heard yet        {}", members(uninformed)));
         for secret in &held.secrets {
             lines
@@ -70,7 +71,7 @@ fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
     lines.join("\n")
 }
 
-/// Lists the agents of which the member had, or may have had, a copy.
+/// Lists the agents whose data or logs the member had, or may have had.
 fn copy_list(copies: &[HeldCopy]) -> String {
     list(copies.iter().map(|copy| {
         let qualifier = if copy.is_certain { "" } else { " (possibly)" };

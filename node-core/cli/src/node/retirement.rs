@@ -13,31 +13,31 @@ use crate::{
     out::Out,
 };
 
-const VOLUME_WARNING: &str = "leftover files, and volumes and mounted folders of containers are not \
-    copied: save them, and your own files, before you erase the disk";
+const VOLUME_WARNING: &str = "Covey copies only snapshots. Before you erase the disk, save your \
+    own files, any leftover files, and volumes and bind mounts that have no snapshots";
 
-/// Retires the member that `text` names; with `plan`, only prints what depends on the member.
-pub(super) async fn run(client: &Client, out: &Out, text: &str, plan: bool) -> CliResult<()> {
-    let node = find_node::member(client, text).await?;
+/// Retires the member with this name or id. With `dry_run`, only prints what would have to move.
+pub(super) async fn run(client: &Client, out: &Out, member: &str, dry_run: bool) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
     out.note(VOLUME_WARNING);
 
-    if plan {
+    if dry_run {
         let view = client.request_within(&GetRetirement { node }, client::MAX_TIMEOUT).await?;
         out.result(&view, || plan_text(&view));
         return Ok(());
     }
 
-    out.note(&format!("moving the agents and snapshots of {text} ..."));
+    out.note(&format!("moving the agents and snapshots of {member} ..."));
     let result = client.request_within(&RetireNode { node }, client::MAX_TIMEOUT).await;
     if let Err(CliError::Refused(refusal)) = &result
         && matches!(refusal.cause, ErrorCode::DataAtRisk { .. })
     {
         // This refusal is normally printed with a hint to use `--force`, which `retire` lacks.
-        return Err(CliError::Failed(format!("{text} was not retired. {}", refusal.why)));
+        return Err(CliError::Failed(format!("{member} was not retired. {}", refusal.why)));
     }
     result?;
 
-    out.done(&format!("retired {text}: its agents and snapshots are on the other computers"));
+    out.done(&format!("retired {member}: its agents and snapshots are on the other computers"));
     Ok(())
 }
 

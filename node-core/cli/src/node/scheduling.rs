@@ -24,7 +24,7 @@ use crate::{
     text::{self, NodeNameTable},
 };
 
-/// Cordons a node, or ends its cordon or drain.
+/// Cordons a node if `on` is set. Otherwise lets it accept agents again, which also ends a drain.
 pub(super) async fn cordon(client: &Client, out: &Out, member: &str, on: bool) -> CliResult<()> {
     let node = find_node::member(client, member).await?;
     let text = if on {
@@ -35,13 +35,14 @@ pub(super) async fn cordon(client: &Client, out: &Out, member: &str, on: bool) -
     client.change(out, &CordonNode { node, on }, &text).await
 }
 
-pub(super) async fn freeze(client: &Client, out: &Out, on: bool) -> CliResult<()> {
-    let text = if on {
-        "placement frozen: running agents stay on their nodes until `covey node unfreeze`"
+/// Starts or ends a freeze.
+pub(super) async fn freeze(client: &Client, out: &Out, request: FreezePlacement) -> CliResult<()> {
+    let text = if request.on {
+        "placement frozen: running agents stay on their computers until `covey node unfreeze`"
     } else {
         "placement resumed"
     };
-    client.change(out, &FreezePlacement { on }, text).await
+    client.change(out, &request, text).await
 }
 
 pub(super) async fn rebalance(client: &Client, out: &Out, verb: RebalanceVerb) -> CliResult<()> {
@@ -89,6 +90,7 @@ async fn preview(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
+/// Starts the moves that a preview would show now, with `interval` between them.
 async fn start(client: &Client, out: &Out, interval: Option<Duration>) -> CliResult<()> {
     let moves = client.request(&PreviewRebalance {}).await?.moves;
     if moves.is_empty() {

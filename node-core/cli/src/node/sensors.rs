@@ -42,8 +42,8 @@ pub(super) fn lines(node: &NodeView) -> Vec<String> {
 }
 
 fn usage(used_mib: Option<u32>, total_mib: Option<u32>) -> String {
-    let used = or_dash(used_mib.map(u64::from), "");
-    let total = or_dash(total_mib.map(u64::from), "");
+    let used = crate::text::or_dash(used_mib);
+    let total = crate::text::or_dash(total_mib);
     format!("{used} of {total} MiB")
 }
 

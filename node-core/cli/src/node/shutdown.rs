@@ -14,24 +14,27 @@ use crate::{
     wait::PROGRESS_DELAY,
 };
 
-/// Timeout for the graceful leave of a node, in addition to the stop timeouts of its agents.
+/// Time for a node to hand over its data and exit. The time that its agents may take to stop is
+/// added to this.
 const STOP_TIMEOUT: Duration = Node::COPY_TIMEOUT.saturating_add(Duration::from_secs(30));
 /// Interval at which the node is checked for its exit.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Stops the node and waits for its exit. The node refuses if it would strand data.
+/// Stops the node whose data folder is `data`, and waits for its exit. Unless `force` is set, the
+/// node refuses if an agent's data would be left on this computer only.
 pub(crate) async fn stop(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
     let mut shutdown = pin!(shut_down(client, out, data, force));
     if let Ok(result) = timeout(PROGRESS_DELAY, &mut shutdown).await {
         return result;
     }
 
-    out.note("waiting: the node stops its agents, and hands their data over ...");
+    out.note("waiting: Covey is stopping its agents and handing over their data ...");
     shutdown.await
 }
 
 async fn shut_down(client: &Client, out: &Out, data: &Path, force: bool) -> CliResult<()> {
-    // A failure of this request is ignored, so that a node in any state can be stopped.
+    // The agents only affect the timeout and the final note. A failure of this request is ignored,
+    // so that a node in any state can be stopped.
     let agents = client.request(&ListAgents {}).await.unwrap_or_default();
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     client.request_within(&StopNode { force }, client::MAX_TIMEOUT).await?;
@@ -40,7 +43,9 @@ async fn shut_down(client: &Client, out: &Out, data: &Path, force: bool) -> CliR
     let start = Instant::now();
     while matches!(Endpoint::find(data), Ok(Some(_))) {
         if start.elapsed() > STOP_TIMEOUT + Duration::from_millis(stop_ms) {
-            return Err(CliError::TimedOut("the node did not stop in time".to_owned()));
+            return Err(CliError::TimedOut(
+                "Covey did not stop in time; it may still be handing over data".to_owned(),
+            ));
         }
         sleep(POLL_INTERVAL).await;
     }

@@ -1,8 +1,9 @@
 //! Implements `covey node store`, which repairs the data folder of a stopped node.
 //!
-//! Both verbs *quarantine* stores: they move them aside, so that the node starts with empty stores
-//! that other members can refill. `quarantine` is for a damaged database, and `refill` is for
-//! stores that a later version of Covey has written.
+//! Both subcommands *quarantine* the node's databases ("stores"): they move them aside, so that the
+//! node starts with empty ones that other members can refill. `quarantine` is for a damaged
+//! database. `refill` is for stores that a newer version of Covey has written, and that this
+//! version cannot read.
 
 use covey_database::{QuarantineDatabaseError, QuarantinedDatabase};
 use covey_node::{
@@ -14,15 +15,15 @@ use crate::{CliError, CliResult, args::StoreVerb, out::Out};
 
 pub(super) async fn run(options: &StartOptions, out: &Out, verb: &StoreVerb) -> CliResult<()> {
     match verb {
-StoreVerb::Quarantine => quarantine(options, out).await,
+        StoreVerb::Quarantine => quarantine(options, out).await,
         StoreVerb::Refill { yes: false } => Err(CliError::Failed(
-            "nothing changed: this node would forget its vote and its copy of the cluster's state; \
-             check with `covey status` on another computer that all other members run and have a \
-             majority, then add `--yes`"
+            "nothing changed: this computer would forget its vote and its copy of the cluster's \
+             state. Run `covey status` on another computer, and check that all others are running \
+             and have a majority. Then add `--yes`"
                 .to_owned(),
         )),
-StoreVerb::Refill { yes: true } => refill(options, out).await,
-}
+        StoreVerb::Refill { yes: true } => refill(options, out).await,
+    }
 }
 
 async fn quarantine(options: &StartOptions, out: &Out) -> CliResult<()> {
@@ -30,7 +31,7 @@ async fn quarantine(options: &StartOptions, out: &Out) -> CliResult<()> {
         Ok(outcome) => outcome,
         Err(StoreQuarantineError::Quarantine(QuarantineDatabaseError::NotDamaged)) => {
             return Err(CliError::Failed(format!(
-                "the database in {} is not damaged; select another node with `--data` or \
+                "the database in {} is not damaged; choose another data folder with `--data` or \
                  `--profile`",
                 options.data_dir.display()
             )));
@@ -48,15 +49,15 @@ async fn refill(options: &StartOptions, out: &Out) -> CliResult<()> {
 
     out.result(&serde_json::json!({ "path": path }), || {
         format!(
-            "moved the stores of the later version to {}; start the node: it rejoins its \
-             cluster, and other members refill the stores",
+            "moved the newer version's stores to {}; start Covey: it rejoins its cluster, and \
+             your other computers refill the stores",
             path.display()
         )
     });
     Ok(())
 }
 
-/// Describes the quarantine and the next step.
+/// Tells the user where the database was moved, and what to do next.
 pub(crate) fn describe_quarantine(outcome: &QuarantinedDatabase) -> String {
     let summary = match &outcome.path {
         Some(path) => format!("moved the damaged database to {}", path.display()),
@@ -64,13 +65,13 @@ pub(crate) fn describe_quarantine(outcome: &QuarantinedDatabase) -> String {
     };
 
     let next_step = if !outcome.knows_cluster {
-        "the recovery file is lost as well: the node starts in a cluster of its own, and can \
-         request to join again"
+        "the recovery file is lost as well: this computer starts in a cluster of its own, and you \
+         can join again with `covey join`"
     } else if outcome.has_other_members {
-        "start the node: it rejoins its cluster, and other members refill the database"
+        "start Covey: it rejoins its cluster, and your other computers refill the database"
     } else {
-        "start the node: it keeps its identity, and its database is empty, because no other \
-         member has a copy"
+        "start Covey: it keeps its identity, but its database is empty, because no other computer \
+         has a copy"
     };
 
     format!("{summary}; {next_step}")

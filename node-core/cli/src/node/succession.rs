@@ -11,7 +11,7 @@ use crate::{
     text::NodeNameTable,
 };
 
-/// Accepts the member that `node` names. Without `node`, prints the state of the succession.
+/// Accepts the member `node` as the new admin. Without `node`, prints the state of the succession.
 pub(super) async fn run(
     selector: &NodeSelector,
     out: &Out,
@@ -21,7 +21,7 @@ pub(super) async fn run(
     match node {
         None => show(&selector.client()?, out).await,
         Some(node) if yes => accept(&selector.client()?, out, &node).await,
-        Some(node) => Err(unconfirmed(&node)),
+        Some(node) => Err(missing_yes_error(&node)),
     }
 }
 
@@ -33,25 +33,25 @@ async fn show(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
-/// Accepts the member that `text` names as the successor of the admins.
-async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    let node = find_node::member(client, text).await?;
+/// Accepts the member with this name or id as the new admin, on this node only.
+async fn accept(client: &Client, out: &Out, member: &str) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
     let this_node = client.request(&GetStatus {}).await?.node;
     let next = if node == this_node {
-        "run this command on every other member too, then remove the lost admins"
+        "run this command on every other computer too, then remove the lost admins"
     } else {
         "its changes as an admin arrive in a moment"
     };
 
-    let confirmation = format!("accepted {text} as an admin on this node; {next}");
+    let confirmation = format!("accepted {member} as an admin on this computer; {next}");
     client.change(out, &AcceptSuccessor { node }, &confirmation).await
 }
 
 /// Returns the error for a command that lacks `--yes`.
-fn unconfirmed(text: &str) -> CliError {
+fn missing_yes_error(text: &str) -> CliError {
     CliError::Failed(format!(
-        "{text} would get all rights over this node; if all admins are lost for good, confirm with \
-         --yes"
+        "{text} would get full control of this computer; if all admins are lost for good, confirm \
+         with --yes"
     ))
 }
 
@@ -67,7 +67,7 @@ fn succession_text(view: &SuccessionView, names: &NodeNameTable) -> String {
         lines.push(format!("{} has made itself an admin", names.of(*node)));
     }
     for node in &view.unconfirmed {
-        lines.push(format!("{} has not accepted this node yet", names.of(*node)));
+        lines.push(format!("{} has not accepted this computer yet", names.of(*node)));
     }
 
     lines.join("\n")

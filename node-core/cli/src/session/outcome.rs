@@ -14,10 +14,11 @@ const REJECTIONS: [&str; 2] = ["reject", "no"];
 /// Returns an error unless the session has ended with a decision that lets a script continue.
 pub(super) fn check_result(view: &SessionView) -> CliResult<()> {
     let options: Vec<&str> = view.tally.rows.iter().map(|row| row.label.as_str()).collect();
-    let people_options = if has_people(view) { Some(options.as_slice()) } else { None };
-    check_end(view.row.id, view.end.as_ref(), people_options)
+    let options_for_people = if has_people(view) { Some(options.as_slice()) } else { None };
+    check_end(view.row.id, view.end.as_ref(), options_for_people)
 }
 
+/// Whether any participant is a person, rather than an agent or a model.
 pub(super) fn has_people(view: &SessionView) -> bool {
     view.participants
         .iter()
@@ -32,16 +33,16 @@ pub(crate) fn is_rejection(answer: &str) -> bool {
 
 /// Turns the end of a session into the result of the command.
 ///
-/// `people_options` lists the options of the vote if people take part, and is `None` otherwise.
+/// `options_for_people` lists the options of the vote if people take part, and is `None` otherwise.
 fn check_end(
     session: u64,
     end: Option<&SessionEnd>,
-    people_options: Option<&[&str]>,
+    options_for_people: Option<&[&str]>,
 ) -> CliResult<()> {
     match end {
         None => Err(CliError::TimedOut(format!("session {session} has not ended in time"))),
         Some(SessionEnd::Finished { settled: true, result, .. })
-            if is_consent(result, people_options) =>
+            if is_consent(result, options_for_people) =>
         {
             Ok(())
         }
@@ -50,19 +51,22 @@ fn check_end(
 }
 
 /// Returns `true` if `result`, the JSON result of a session, lets a script continue.
-fn is_consent(result: &str, people_options: Option<&[&str]>) -> bool {
+fn is_consent(result: &str, options_for_people: Option<&[&str]>) -> bool {
     let result: Value = serde_json::from_str(result).unwrap_or_default();
     let winner = result.get("winner").and_then(Value::as_str);
 
     // Among agents and models, everything but an explicit rejection is consent.
-    let Some(options) = people_options else { return !winner.is_some_and(is_rejection) };
+    let Some(options) = options_for_people else { return !winner.is_some_and(is_rejection) };
+
+    // A protocol without a winning option may have a written answer instead.
     let Some(winner) = winner else {
         let text = result.get("text").and_then(Value::as_str);
         return !text.is_some_and(is_rejection);
     };
 
-    // People may refuse in any words, such as "abort" or "later", so only one option is consent:
-    // the explicit approval, or else the first option that is not a rejection.
+    // The options that people get may say no in any words, such as "abort" or "later", which we
+    // cannot recognize. So only one option counts as consent: "approve" or "yes" if it is offered,
+    // and otherwise the first option that is not a plain rejection.
     let consenting_option = options
         .iter()
         .find(|option| is_one_of(option, APPROVALS))

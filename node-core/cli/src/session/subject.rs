@@ -1,7 +1,7 @@
 //! Reads the subject of a session, which is the text that its participants are asked about.
 //!
-//! The subject comes from the command line, followed by a file or standard input. A short subject
-//! travels within the request; a long one is uploaded to the node first.
+//! The subject is the text on the command line, followed by an optional *document* from a file or
+//! standard input. A short subject is included in the request; a long one is uploaded first.
 
 use std::{
     fs::File,
@@ -18,22 +18,25 @@ use crate::{
     CliError, CliResult, args::SubjectArgs, client::Client, job::files::has_input, out::Out,
 };
 
-/// Maximum length of a subject within a command, in bytes. JSON makes a text up to six times as
-/// long, and a command has at most 2 MiB.
+/// Maximum length of a subject that is included in a request, in bytes. A request is limited to
+/// 2 MiB, and JSON escapes can make a text six times as long.
 const MAX_INLINE_LEN: usize = 256 << 10;
-/// Time after which a person learns that the command waits for standard input.
+/// Time after which the command tells the user that it is waiting for standard input.
 const INPUT_NOTE_DELAY: Duration = Duration::from_secs(2);
 
-/// Subject in the form of a request: either `text` or `stored`.
+/// Subject that is ready to be put into a request.
 #[derive(Debug)]
 pub(super) struct Subject {
+    /// The subject itself; empty if it was uploaded.
     pub(super) text: String,
+    /// Id of the upload, for a subject that is longer than `MAX_INLINE_LEN`.
     pub(super) stored: Option<ContentId>,
     /// `true` if the subject includes a file or standard input, even an empty one.
     pub(super) has_document: bool,
 }
 
-/// Appends the file or standard input to `about`, and uploads a long result.
+/// Builds the subject from `about` and the document, and uploads it if it is too long for a
+/// request.
 pub(super) async fn read(
     client: &Client,
     out: &Out,
@@ -82,7 +85,7 @@ async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<Option<String>
 
     match String::from_utf8(bytes) {
         Ok(text) => Ok(Some(text)),
-        Err(_) => Err(CliError::Usage("the subject is not a text in UTF-8".to_owned())),
+        Err(_) => Err(CliError::Usage("the subject must be UTF-8 text".to_owned())),
     }
 }
 

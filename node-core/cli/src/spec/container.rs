@@ -12,7 +12,9 @@ use crate::{CliError, CliResult, args::StartArgs, unprotected};
 
 /// Returns the project that runs `service` with the volumes that `args` name.
 pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResult<Runtime> {
-    service.volumes.clone_from(&args.volume);
+    for volume in &args.volume {
+        service.volumes.push(with_absolute_source(volume)?);
+    }
 
     let mut external_volumes = BTreeSet::new();
     for volume in &args.external_volume {
@@ -21,8 +23,10 @@ pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResul
             return Err(CliError::Usage(format!("{name} is a folder: mount it with `--volume`")));
         }
         if service.volume_sources().any(|source| source == name) {
-            let text =
-                format!("`--external-volume` needs a name that no `--volume` has, not {name}");
+            let text = format!(
+                "{name} is both a `--volume` and an `--external-volume`; rename the \
+                     `--volume`"
+            );
             return Err(CliError::Usage(text));
         }
 
@@ -37,6 +41,16 @@ pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResul
     Ok(runtime)
 }
 
+/// Resolves a relative folder, as in `./site:/srv`, against the working folder.
+fn with_absolute_source(volume: &str) -> CliResult<String> {
+    match volume.split_once(':') {
+        Some((source, rest)) if source.starts_with('.') => {
+            Ok(format!("{}:{rest}", super::canonical_folder(Path::new(source))?))
+        }
+        _ => Ok(volume.to_owned()),
+    }
+}
+
 /// Returns the names of the volumes in the data folder of a single container.
 pub(super) fn data_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
     match &spec.runtime {
@@ -45,8 +59,9 @@ pub(super) fn data_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
     }
 }
 
-/// Checks that the folder of `--data-from` has files for a volume.
-pub(super) fn check_seed(spec: &AgentSpec, folder: &Path) -> CliResult<()> {
+/// Checks that the folder of `--data-from` has a subfolder for at least one of the container's
+/// volumes. Otherwise the container would start without seeing any of the files.
+pub(super) fn check_initial_data(spec: &AgentSpec, folder: &Path) -> CliResult<()> {
     let parent = folder.join(Project::VOLUMES_FOLDER);
     let names = data_volumes(spec);
     if names.iter().any(|name| parent.join(name).is_dir()) {
@@ -73,6 +88,8 @@ pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
     }
 
     lines.extend(unprotected::sentence(&spec.name, &spec.unprotected_places()));
+
+    // A container that uses one computer's own folders or volumes cannot move to another.
     if !spec.pinning_places().is_empty() {
         lines.push(format!(
             "{} stays on one computer; if the others have the same files, add `--shared-folders`",

@@ -25,12 +25,12 @@ const HAZARDS: [(&str, &str); 4] = [
 ];
 
 /// Returns the folders among the values of `--file`.
-fn among(files: &[String]) -> Vec<PathBuf> {
+fn only_folders(files: &[String]) -> Vec<PathBuf> {
     files.iter().map(PathBuf::from).filter(|path| path.is_dir()).collect()
 }
 
-/// Lists the folders that are sent, warns of hazards in them, and names the folders in the command
-/// that are not sent.
+/// Returns notes for the user: which folders are sent, which `HAZARDS` they contain, and which
+/// folders the command mentions although they are not sent.
 fn describe(spec: &AgentSpec, folders: &[PathBuf]) -> Vec<String> {
     let Runtime::Program(Program { command, folder: None, .. }) = &spec.runtime else {
         return Vec::new();
@@ -57,8 +57,8 @@ fn describe(spec: &AgentSpec, folders: &[PathBuf]) -> Vec<String> {
     lines
 }
 
-/// Returns `true` if `path` is the relative path of a folder outside all `sent` folders, whose
-/// paths must be canonical.
+/// Whether `path` is a relative path to a folder that the agent won't get, because it is not inside
+/// any of the `sent` folders. The paths in `sent` must be canonical.
 fn is_unsent_folder(path: &Path, sent: &[PathBuf]) -> bool {
     let names_folder = path.is_relative() && path.file_name().is_some() && path.is_dir();
     if !names_folder {
@@ -69,15 +69,16 @@ fn is_unsent_folder(path: &Path, sent: &[PathBuf]) -> bool {
     !sent.iter().any(|folder| real_path.starts_with(folder))
 }
 
-/// Adds the folders among `paths` to the files of a program, and lists them. Small folders become
-/// part of the specification, and large ones stay in the node's content store.
+/// Adds the folders among `paths` to a program's files, and tells the user. Small folders are
+/// embedded in the specification. Large ones are stored on the node, and `program.tree` has their
+/// id.
 pub(crate) async fn send(
     client: &Client,
     out: &Out,
     spec: &mut AgentSpec,
     paths: &[String],
 ) -> CliResult<()> {
-    let folders = among(paths);
+    let folders = only_folders(paths);
     for line in describe(spec, &folders) {
         out.note(&line);
     }
@@ -98,7 +99,8 @@ pub(crate) async fn send(
     });
     let tree = Some(upload.await?.id);
 
-    // The node decides whether the upload is small enough to go into the specification.
+    // The node decides whether the upload is small enough to go into the specification. The upload
+    // has everything, so there are no further files or paths to add.
     let request = PackAgentFiles { tree, files: Vec::new(), paths: Vec::new() };
     let PackedFiles { files, tree } = client.request(&request).await?;
     program.files = files;
@@ -119,7 +121,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join(".env"), "").unwrap();
         let path = folder.path().display().to_string();
-        let folders = among(&[path.clone(), format!("{path}/.env")]);
+        let folders = only_folders(&[path.clone(), format!("{path}/.env")]);
 
         let lines = describe(&spec(&["node"]), &folders);
 

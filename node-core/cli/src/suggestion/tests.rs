@@ -7,6 +7,14 @@ use crate::args::Covey;
 fn commands_of_other_tools_work() {
     for line in [
         "ps",
+        "ps -aq",
+        "exec -it web sh -c ls",
+        "pull web --dry-run",
+        "rollback web",
+        "history web",
+        "apply --dry-run",
+        "adopt wiki --dry-run",
+        "start -d --name web --image nginx -p 8081:80",
         "list",
         "agent list",
         "inspect web",
@@ -43,10 +51,27 @@ fn error_for_an_unknown_word_suggests_the_intended_command() {
         ("--json --profile second ssh web sh", "`covey run --on NODE -- COMMAND`"),
         ("scale web=3", "`covey agent set AGENT --replicas COUNT`"),
         ("cp web:/a .", "`covey data get AGENT FOLDER`"),
-        ("ps -a", "`covey ls` lists all"),
+        ("ls -a", "`covey ls` lists all"),
         ("rm -f web", "also removes a running agent"),
         ("run uname -a", "`covey run -- COMMAND`"),
-        ("run -d --name web nginx", "--image IMAGE"),
+        ("run -d --name web nginx", "covey start web --image nginx\n"),
+        ("run -d -p 8081:80 nginx", "covey start nginx --image nginx -p 8081:80\n"),
+        ("start -dp 8081:80 ghcr.io/a/b:1", "covey start b --image ghcr.io/a/b:1 -p 8081:80\n"),
+        ("run -v a:/a --restart=no b sh -e", "--image b -v a:/a --restart temporary -- sh -e\n"),
+        ("run -p 53:53 --privileged dns", "write a compose file"),
+        ("exec -u www web sh", "su USER"),
+        ("rm web --dry-run", "nothing was changed. This command has no preview"),
+        ("apply --plan", "Use `--dry-run`"),
+        ("compose up -d", "`covey apply`"),
+        ("up -d", "`covey apply compose.yaml`"),
+        ("pull nginx:latest", "a name from `covey ls`"),
+        ("start --image nginx -p 8081:80", "give it a name"),
+        ("start web --image nginx --restart always", "use permanent"),
+        ("volume ls", "`covey data ls AGENT`"),
+        ("lock acquire door", "`covey coordination lock`"),
+        ("service install", "`covey autostart install`"),
+        ("agent undo web", "`covey rollback AGENT`"),
+        ("stop -x web", "unexpected argument '-x'"),
         ("start web python3 app.py", "`covey start NAME -- PROGRAM`"),
         ("start web --replica 3", "'--replicas'"),
         ("node rm attic", "`covey node revoke NODE`"),
@@ -61,6 +86,7 @@ fn error_for_an_unknown_word_suggests_the_intended_command() {
         let error = parse(line).unwrap_err().to_string();
 
         assert!(error.contains(expected_tip), "{line}: {error}");
+        assert!(!error.contains("as a value"), "{line}: {error}");
     }
 }
 

@@ -69,7 +69,10 @@ async fn damaged_database_of_a_lone_node_is_replaced_as_the_error_says() {
     let outcome = driver::quarantine_database(&covey.place.options().unwrap()).await.unwrap();
 
     let advice = store::describe_quarantine(&outcome);
-    assert!(advice.contains("no other member has a copy") && !advice.contains("fill"), "{advice}");
+    assert!(
+        advice.contains("no other computer has a copy") && !advice.contains("fill"),
+        "{advice}"
+    );
     let node = covey_node::start(options).await.unwrap();
     assert_eq!(node.id(), id, "it is the same one");
     node.kill().await;

@@ -24,7 +24,10 @@ fn command_lines_of_the_documents_parse() {
             for command in invocations {
                 line_count += 1;
                 let result = Covey::try_parse_from(command.into_iter().map(expand_word));
-                assert!(result.is_ok(), "{path}:{number}: {}", result.unwrap_err());
+                if let Err(error) = result {
+                    // Clap reports `--help` as an error that belongs on standard output.
+                    assert!(!error.use_stderr(), "{path}:{number}: {error}");
+                }
             }
         }
     }
@@ -54,13 +57,19 @@ fn commands_that_the_prose_names_exist() {
 /// Replaces a shell variable by a number that is also valid as a handle; other words stay
 /// unchanged.
 fn expand_word(word: String) -> String {
-    if word.starts_with('$') { "1000000000000001".to_owned() } else { word }
+    match word.split_once('$') {
+        Some((prefix, _)) if prefix.is_empty() || prefix.ends_with(':') => {
+            format!("{prefix}1000000000000001")
+        }
+        _ => word,
+    }
 }
 
 /// Returns the documents for users, as `(path, text)`.
 fn documents() -> Vec<(String, String)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
-    let folders = ["docs", "docs/tutorials"].map(|path| fs::read_dir(root.join(path)).unwrap());
+    let folders = ["", "tutorials", "how-to", "reference", "explanation"]
+        .map(|folder| fs::read_dir(root.join("docs").join(folder)).unwrap());
     let pages = folders.into_iter().flatten().map(|entry| entry.unwrap().path());
     let pages = pages.filter(|path| path.extension().is_some_and(|kind| kind == "md"));
     let others = ["README.md", "CONTRIBUTING.md", "ui/src/lib/format/shell.ts"];

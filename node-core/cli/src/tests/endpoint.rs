@@ -146,7 +146,7 @@ async fn panel_under_another_host_name_explains_port_forwarding() {
     stream.read_to_string(&mut page).await.unwrap();
 
     assert!(page.starts_with("HTTP/1.1 403"), "{page}");
-    let command = format!("\nssh -L {}:{address} USER@MACHINE\n", address.port());
+    let command = format!("\nssh -L {}:{address} USER@COMPUTER\n", address.port());
     assert!(page.contains(&command), "{page}");
     endpoint.close().await;
     node.kill().await;

@@ -9,26 +9,30 @@ use crate::text::parse_span;
 
 #[derive(Debug, Default, Args)]
 pub(crate) struct DataArgs {
-    /// Keep the working folder of the program, whose path is also in `COVEY_DATA`: the files are there after a
-    /// restart, after a move, and after the loss of the computer; `covey data` has their history
+    /// Keep the files that the program writes
+    ///
+    /// Covey takes snapshots of the working folder (`$COVEY_DATA`), and copies them to your other
+    /// computers. The files survive a restart, a move and a failover. Use `covey data` to restore
+    /// older versions.
     #[arg(long, conflicts_with = "builtin")]
     pub(crate) keep_data: bool,
-    /// Begin that folder as a copy of a folder of this computer
+    /// Start with a copy of this folder as the agent's data
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["builtin", "replace", "wait_for_quorum"])]
     pub(crate) data_from: Option<PathBuf>,
-    /// Interval of the snapshots of that folder, and of named volumes; default: 5s
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "kept")]
+    /// How often to take a snapshot of the data. Default: 5s
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]
     copy_every: Option<Duration>,
-    /// Pattern of files in that folder that no snapshot has, such as `cache/**`
+    /// Leave files out of the snapshots, such as `cache/**`
     #[arg(long, value_name = "PATTERN", requires = "kept")]
     exclude: Vec<String>,
-    /// Time from the last message of its computer until another takes the agent over; default: 30s
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "kept")]
+    /// How long its computer may be offline before another computer takes over. Default: 30s
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]
     takeover_after: Option<Duration>,
-    /// Age of the changes that a takeover may lose; with an older snapshot the agent waits; default: 60s
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "kept")]
+    /// How much recent data a failover may lose. If the snapshot is further behind, the agent waits
+    /// for you. Default: 60s
+    #[arg(long, value_name = "DURATION", value_parser = parse_span, requires = "kept")]
     max_loss: Option<Duration>,
-    /// Continue from any snapshot a minute after its computer is missed, instead of waiting for a person
+    /// Fail over after a minute without asking you, no matter how much recent data is lost
     #[arg(long, requires = "kept")]
     unattended: bool,
 }

@@ -23,23 +23,23 @@ pub(crate) struct CallArgs {
     /// Parameters as JSON: an object or a list
     #[arg(default_value = "null", value_parser = json)]
     pub(crate) params: serde_json::Value,
-    /// Time to wait, at most ten minutes; default: setting `calls.timeout`
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long to wait, up to ten minutes. Default: the setting `calls.timeout`
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
-    /// Caller, for rate limits that count per caller
+    /// Name to call under, for rate limits that count per caller
     #[arg(long, value_name = "NAME")]
     pub(crate) session: Option<Name>,
-    /// Idempotency key: a repeated call gets the same response and is not executed again
+    /// Make retries safe: a second call with this key gets the same response, and doesn't run again
     #[arg(long)]
     pub(crate) key: Option<String>,
-    /// Expect no response: return once the message is in the agent's mailbox
+    /// Only deliver the message, and don't wait for a response
     #[arg(long, conflicts_with = "later")]
     pub(crate) notice: bool,
-    /// Print a handle for `covey agent result` and do not wait
+    /// Print a handle for `covey agent result` and don't wait
     #[arg(long)]
     pub(crate) later: bool,
-    /// Trace the call, and print the id for `covey trace show`; with a trace context of W3C,
-    /// continue that trace
+    /// Trace the call, and print an id for `covey trace show`. Give a W3C traceparent to continue
+    /// that trace
     #[arg(long, value_name = "TRACEPARENT", require_equals = true)]
     pub(crate) trace: Option<Option<TraceContext>>,
 }
@@ -57,20 +57,20 @@ pub(crate) struct BroadcastArgs {
     /// Names of the agents
     #[arg(long, value_name = "AGENT", value_delimiter = ',', required_unless_present = "cap")]
     pub(crate) to: Option<Vec<Name>>,
-    /// All agents with this capability; if repeated, with all of them
+    /// Send to all agents with this capability. Repeat it to require several
     #[arg(long, value_name = "CAPABILITY", conflicts_with = "to")]
     pub(crate) cap: Option<Vec<String>>,
-    /// Time to wait for all responses, at most ten minutes; default: setting `calls.timeout`
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long to wait for all responses, up to ten minutes. Default: the setting `calls.timeout`
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) timeout: Option<Duration>,
-    /// Expect no responses: return once the message is in every mailbox
+    /// Only deliver the message, and don't wait for responses
     #[arg(long)]
     pub(crate) notice: bool,
 }
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TopicVerb {
-    /// Publish a message to every subscribed agent; exit code 1 if any did not get it
+    /// Send a message to every subscriber. Exits with 1 if one didn't get it
     Publish {
         /// Topic, a name without a namespace
         topic: Name,
@@ -78,14 +78,14 @@ pub(crate) enum TopicVerb {
         #[arg(value_parser = json)]
         body: serde_json::Value,
     },
-    /// Subscribe an agent of this node, until the agent ends
+    /// Subscribe an agent on this computer, until it stops
     Subscribe {
         /// Name of the topic
         topic: Name,
         /// Name of the agent
         agent: Name,
     },
-    /// Unsubscribe an agent of this node
+    /// Unsubscribe an agent on this computer
     Unsubscribe {
         /// Name of the topic
         topic: Name,

@@ -6,33 +6,31 @@ use covey_types::agent::{AgentSpec, Dependency, OnLoss, PartitionClass, Placemen
 use crate::args::choices::{PARTITION_CLASSES, PLACEMENTS, choice};
 
 #[derive(Debug, Default, Args)]
-#[command(next_help_heading = "Placement and relations")]
 pub(crate) struct PlaceArgs {
-    /// Show the candidate nodes; start nothing
+    /// Show which computers could run it, and start nothing
     #[arg(long)]
-    pub(crate) plan: bool,
-    /// Placement strategy
+    pub(crate) dry_run: bool,
+    /// How Covey chooses the computer
     #[arg(long, value_parser = choice::<PlacementStrategy>(PLACEMENTS))]
     strategy: Option<PlacementStrategy>,
-    /// Its folders and external volumes have the same files on all nodes, as on a NAS; without
-    /// this, an agent that may write to one stays on its node
+    /// Confirm that its folders and external volumes have the same files on all computers, as on a
+    /// NAS. Otherwise, an agent that may write to them stays on one computer
     #[arg(long)]
     shared_folders: bool,
-    /// Label that the node must have, with any value
+    /// Run only on computers that have this label, with any value
     #[arg(long, value_name = "LABEL")]
     needs: Vec<String>,
-    /// Nodes besides this one that may keep the agent's data and copies of its log; default: all
-    /// operators and admins
+    /// Other computers that may store the agent's data and log. Default: all operators and admins
     #[arg(long, value_name = "NODE", value_delimiter = ',')]
     pub(crate) keepers: Vec<String>,
-    /// Number of replicas, named NAME.1, NAME.2 and so on
+    /// Run several copies, named NAME.1, NAME.2 and so on
     #[arg(long, value_name = "COUNT")]
     replicas: Option<u32>,
-    /// Behaviour while the cluster is partitioned
+    /// What to do when your computers can't reach each other
     #[arg(long, value_parser = choice::<PartitionClass>(PARTITION_CLASSES))]
     class: Option<PartitionClass>,
-    /// Agent that this agent depends on; `AGENT=stop` and `AGENT=restart` define the reaction to
-    /// its loss
+    /// Another agent that this one needs. Add `=stop` or `=restart` to stop or restart this one
+    /// when the other is lost
     #[arg(long, value_name = "AGENT", value_parser = dependency)]
     depends_on: Vec<Dependency>,
 }

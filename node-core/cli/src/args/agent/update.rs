@@ -9,43 +9,47 @@ use crate::{args::pair, text::parse_span};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpdateVerb {
-    /// Change single values of an agent, and wait until the new version runs
-    Set(Box<SetAgentArgs>),
-    /// List the last ten versions of an agent, with their differences
+    /// List an agent's last ten versions, and what changed
     History {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Name,
     },
-    /// Return to an earlier version of an agent
-    Rollback {
-        #[command(flatten)]
-        target: UpdateTarget,
-        /// Number of the version; default: the one before the latest
-        #[arg(value_name = "VERSION")]
-        number: Option<u32>,
-        /// Also restore the data from before the update; later changes are kept as a conflict
-        #[arg(long)]
-        with_data: bool,
-    },
-    /// Update an agent to the newest images under its tags
+    /// Undo a change or an image update
+    Rollback(RollbackArgs),
+    /// Pull an agent's newest images, and restart it if they changed
     Pull {
         #[command(flatten)]
         target: UpdateTarget,
-        /// Service to update; default: all
+        /// Service to update. Default: all
         #[arg(long = "service", value_name = "SERVICE")]
         services: Option<Vec<String>>,
+        /// Only check for newer images, and install nothing
+        #[arg(long, conflicts_with_all = ["services", "wait"])]
+        dry_run: bool,
     },
-    /// Show the images of an agent and their updates, or choose how they are installed
-    Images(ImagesArgs),
-    /// Undo the last update of images: return to the old images and to the data from before it
-    Undo {
-        #[command(flatten)]
-        target: UpdateTarget,
-        /// Do not ask for confirmation
-        #[arg(long, short)]
-        yes: bool,
-    },
+}
+
+#[derive(Debug, Args)]
+#[command(after_help = "A newer image may have converted your data. So when you undo an image \
+update without giving a version, Covey asks whether to restore the data too.
+
+Examples:
+  covey rollback wiki                undoes the last change or image update
+  covey rollback wiki --with-data    also restores the data from before it
+  covey rollback wiki 3              goes back to version 3, with today's data")]
+pub(crate) struct RollbackArgs {
+    #[command(flatten)]
+    pub(crate) target: UpdateTarget,
+    /// Version number from `covey history`. Default: the previous version
+    #[arg(value_name = "VERSION")]
+    pub(crate) number: Option<u32>,
+    /// Also restore the data from before the update. Newer data is set aside as a conflict
+    #[arg(long)]
+    pub(crate) with_data: bool,
+    /// Keep the current data, without asking
+    #[arg(long, conflicts_with = "with_data")]
+    pub(crate) keep_data: bool,
 }
 
 #[derive(Debug, Args)]
@@ -56,7 +60,7 @@ pub(crate) struct ImagesArgs {
     /// Ask the registries for newer images now
     #[arg(long)]
     pub(crate) check: bool,
-    /// Reaction to newer images: off, notify, or automatic (at night)
+    /// What to do about newer images: off, notify, or automatic (install at night)
     #[arg(long, value_name = "MODE", value_parser = parse_mode)]
     pub(crate) updates: Option<UpdateMode>,
     /// Folder or volume that an automatic update may change, although Covey can't restore it
@@ -73,8 +77,8 @@ pub(crate) struct UpdateTarget {
     /// Name of the agent
     #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
-    /// Time to wait for the end of the update; `0s` returns at once; default: no limit
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    /// How long to wait until the update is done (0s: don't wait). Default: no limit
+    #[arg(long, value_name = "DURATION", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }
 
@@ -87,7 +91,7 @@ pub(crate) struct UpdateTarget {
 pub(crate) struct SetAgentArgs {
     #[command(flatten)]
     pub(crate) target: UpdateTarget,
-    /// Field of the specification, as `covey agent history` names it, and its value as text or JSON
+    /// Setting to change, named as in `covey history`. The value is text or JSON
     #[arg(value_name = "FIELD=VALUE", value_parser = pair, group = "change")]
     pub(crate) fields: Vec<(String, String)>,
     /// Environment variable to add or change
@@ -96,13 +100,13 @@ pub(crate) struct SetAgentArgs {
     /// Environment variable to remove
     #[arg(long, value_name = "NAME", group = "change")]
     pub(crate) unset: Vec<String>,
-    /// Image of the container
+    /// New image for the container
     #[arg(long, group = "change")]
     pub(crate) image: Option<String>,
     /// Number of replicas
     #[arg(long, value_name = "COUNT", group = "change")]
     pub(crate) replicas: Option<u32>,
-    /// Program and arguments; the files of the agent stay as they are
+    /// New program and arguments. The agent's files stay the same
     #[arg(last = true, value_name = "PROGRAM", group = "change")]
     pub(crate) command: Vec<String>,
 }

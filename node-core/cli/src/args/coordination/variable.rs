@@ -1,4 +1,4 @@
-//! Arguments of `covey variable`.
+//! Arguments of `covey coordination variable`.
 
 use clap::Subcommand;
 use covey_cluster_logic::coordination::{MergeStrategy, ValueRule};
@@ -9,44 +9,44 @@ use super::{parse_fence, parse_word};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum VariableVerb {
-    /// Create a variable with a rule for its values; prints its version
+    /// Create a variable with a rule for its values, and print its version
     Register {
-        /// Name of the variable; must not exist
+        /// Name of the variable. Must not exist
         variable: Name,
-        /// Initial value, at most 64 KiB
+        /// Initial value, up to 64 KiB
         value: String,
-        /// `local`: this node only; `global`: all nodes, always writable, merged; `cluster`: all
-        /// nodes, by consensus, the default
+        /// `local` stays on this computer. `global` is shared, works offline, and is merged later.
+        /// `cluster` is shared, and needs a majority of the computers. Default: `cluster`
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
-        /// Merge strategy for concurrent writes in scope `global`: `last_write_wins`, the default,
-        /// `max`, `min`, `union` of JSON arrays, or `keep_all`
+        /// How to merge simultaneous writes in scope `global`: `last_write_wins` (default), `max`,
+        /// `min`, `union` (for JSON arrays) or `keep_all`
         #[arg(long, value_name = "STRATEGY", value_parser = parse_word::<MergeStrategy>)]
         strategy: Option<MergeStrategy>,
-        /// Allow only whole numbers within these bounds; default: any text
+        /// Allow only whole numbers within these bounds. Default: any text
         #[arg(long = "integer", value_name = "MIN..MAX")]
         #[arg(value_parser = parse_range, allow_hyphen_values = true)]
         rule: Option<ValueRule>,
-        /// Node whose users may write the variable, by name or id; default: all
+        /// Computer whose users may write the variable, by name or id. Default: all
         #[arg(long = "writer", value_name = "NODE")]
         writers: Vec<String>,
     },
-    /// Write a variable; prints its version
+    /// Write a variable, and print its version
     Set {
         /// Name of the variable
         variable: Name,
-        /// New value, at most 64 KiB
+        /// New value, up to 64 KiB
         value: String,
         /// `local`, `global` or `cluster`, if the variable is new or exists in several scopes
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
-        /// Only if the variable is at this version; 0: only if it does not exist
+        /// Only if the variable is at this version; 0: only if it doesn't exist
         #[arg(long, value_name = "VERSION")]
         expect: Option<u64>,
         /// Only while this lock is held under this fencing token
         #[arg(long, value_name = "LOCK:TOKEN", value_parser = parse_fence)]
         fence: Option<Fence>,
-        /// Idempotency key: a request repeated within ten minutes writes the variable once
+        /// Make retries safe: requests with this key within ten minutes count as one
         #[arg(long)]
         key: Option<String>,
     },
@@ -57,7 +57,7 @@ pub(crate) enum VariableVerb {
         /// `local`, `global` or `cluster`, if the variable exists in several scopes
         #[arg(long, value_name = "SCOPE", value_parser = parse_word::<ReplicationScope>)]
         scope: Option<ReplicationScope>,
-        /// Read this node's replica, which may be stale, without asking other nodes
+        /// Read this computer's copy, which may be out of date
         #[arg(long)]
         stale: bool,
     },
@@ -73,7 +73,7 @@ pub(crate) enum VariableVerb {
     Watch {
         /// Name of the variable
         variable: Name,
-        /// Writes after this version; 0: all that are retained
+        /// Start after this version. Use 0 for all stored writes
         #[arg(long, value_name = "VERSION", default_value_t = 0)]
         since: u64,
     },

@@ -27,12 +27,14 @@ const MAX_EXIT_CODE: usize = 101;
 pub(super) struct MapOutput<'a> {
     client: &'a Client,
     out: &'a Out,
-    /// Command that names the folders for the fetched files; `None` for a detached map.
+    /// Command line from which the jobs are built. `None` for a detached map, which an earlier
+    /// `covey map --detach` has started.
     command: Option<&'a MapCommand>,
     downloads: Downloads,
     /// Number of all jobs.
     total: usize,
-    /// Results that are not printed yet, by index; an error for an argument without a job.
+    /// Results that are not printed yet, by index. An error means that there is no job to show, for
+    /// example because its files could not be uploaded.
     ended: BTreeMap<usize, CliResult<JobView>>,
     printed_count: usize,
     pub(super) failed_count: usize,
@@ -73,7 +75,7 @@ impl<'a> MapOutput<'a> {
         self.ended.insert(index, result);
     }
 
-    /// Prints the ended jobs, up to the first job that is still open.
+    /// Prints the results whose turn has come, stopping at the first job that has not ended.
     pub(super) async fn print(&mut self, socket: &mut JobSocket) -> CliResult<()> {
         while let Some(result) = self.ended.remove(&self.printed_count) {
             self.print_one(socket, self.printed_count, result).await?;
@@ -89,13 +91,16 @@ impl<'a> MapOutput<'a> {
         {
             self.print_one(socket, index, result).await?;
         }
+
+        // Clear the progress line before the closing notes.
         self.progress = None;
 
         let unfinished_count = self.total.saturating_sub(self.printed_count);
         let rest = format!("{unfinished_count} of {} jobs did not finish", self.total);
         if unfinished_count > 0 && self.is_cancelled {
             self.out.note(&format!("covey: cancelled: {rest}"));
-            // A map may be cancelled between two jobs, and is incomplete even then.
+            // A cancellation between two jobs fails neither of them. The map is incomplete all the
+            // same, so the exit code must not be 0.
             self.failed_count = self.failed_count.max(1);
         } else if unfinished_count > 0 && !self.out.closed() {
             // Neither a cancellation nor a failure explains why jobs are missing.
@@ -154,8 +159,9 @@ impl<'a> MapOutput<'a> {
 
         if !self.out.json {
             if result.out.is_some() {
-                // The output is stored apart from the result, so the node has to send it.
-                socket.print(self.out, view.job, false).await?;
+                // The output was too long to be included in the result, so ask the node for it.
+                let waits_for_more = false;
+                socket.print(self.out, view.job, waits_for_more).await?;
             } else {
                 self.out.job_output(JobStream::Stdout, result.stdout.as_bytes());
                 self.out.job_output(JobStream::Stderr, result.stderr.as_bytes());
@@ -189,6 +195,7 @@ impl<'a> MapOutput<'a> {
         format!("{:?}", arguments.to_string_lossy())
     }
 
+    /// Returns a job's `--fetch` patterns, each with the folder that receives its files.
     fn patterns(&self, index: usize, view: &JobView) -> CliResult<Vec<FetchPattern>> {
         match self.command {
             Some(command) => Ok(command.job(index)?.fetch),

@@ -1,0 +1,74 @@
+//! Layout of the help of `covey start`: `-h` has the common options, and `--help` has all options
+//! under headings.
+
+use clap::Arg;
+
+pub(super) const SHORT_ENDING: &str = "\
+Examples:
+  covey start web --image nginx -p 8081:80 -v site:/usr/share/nginx/html
+  covey start app --port 8000 -- python3 app.py
+
+`covey start --help` lists all options: health checks, limits and more.";
+
+pub(super) const LONG_ENDING: &str = "\
+Examples:
+  covey start web --image nginx -p 8081:80 -v site:/usr/share/nginx/html
+  covey start app --port 0 -- node server.js      it listens on $PORT
+  covey start journal --keep-data -- python3 journal.py
+  covey start greeter --messages -- python3 greeter.py
+  covey start hosted --url https://api.example.com/v1 --secret API_TOKEN
+  covey start issues --mcp --url https://example.com/mcp --approve 'delete_*'
+  covey start adder --builtin counter
+  covey start sorter --spec sorter.json --on kitchen";
+
+/// Headings with their options. An option that is not listed here also appears in `-h`.
+const HEADINGS: &[(&str, &[&str])] = &[
+    (
+        "Starting and stopping",
+        &[
+            "name",
+            "service",
+            "restart",
+            "start-timeout",
+            "stop-timeout",
+            "wait",
+            "wait-for-quorum",
+            "detach",
+            "dry-run",
+        ],
+    ),
+    ("What to run", &["builtin", "spec", "file", "folder", "secret", "messages", "cap"]),
+    ("Models and MCP", &["url", "models", "mcp", "approve", "header"]),
+    (
+        "Data",
+        &[
+            "external-volume",
+            "data-from",
+            "copy-every",
+            "exclude",
+            "takeover-after",
+            "max-loss",
+            "unattended",
+            "shared-folders",
+            "keepers",
+        ],
+    ),
+    (
+        "Network and health checks",
+        &["tcp", "lan", "host", "publish", "affinity", "origin", "health", "health-timeout"],
+    ),
+    ("Limits", &["memory", "cpus", "confine", "allow-read", "allow-write"]),
+    (
+        "Where it runs",
+        &["label", "needs", "os", "arch", "strategy", "replicas", "class", "depends-on"],
+    ),
+];
+
+/// Puts an option under its heading, and hides it from `-h`, unless it is a common one.
+pub(super) fn arrange(argument: Arg) -> Arg {
+    let name = argument.get_long().unwrap_or_default();
+    match HEADINGS.iter().find(|(_, names)| names.contains(&name)) {
+        Some(&(heading, _)) => argument.help_heading(heading).hide_short_help(true),
+        None => argument,
+    }
+}
