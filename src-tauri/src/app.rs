@@ -164,7 +164,7 @@ fn duplicate_notice(detail: String) -> Notice {
         label: "stopped",
         title: "This computer runs a copy of another one".to_owned(),
         text: vec![
-            "Covey's data folder was copied from a computer that is still running, so the node on \
+            "Covey's data folder was copied from a computer that is still running, so Covey on \
              this one has stopped."
                 .to_owned(),
             "As a new computer it starts with a clean folder and can join the cluster. The copied \
@@ -179,12 +179,12 @@ fn duplicate_notice(detail: String) -> Notice {
 fn fault_notice(detail: String) -> Notice {
     Notice {
         label: "stopped",
-        title: "The node has stopped".to_owned(),
+        title: "Covey has stopped".to_owned(),
         text: vec![
-            "An internal error stopped the node on this computer. Its agents start on other \
-             eligible computers; their files stay on this disk."
+            "An internal error stopped Covey on this computer. Its agents start on other \
+             computers where they can. Their files stay on this disk."
                 .to_owned(),
-            "Try again to restart the node, and please report the text below.".to_owned(),
+            "Try again to restart Covey, and please report the text below.".to_owned(),
         ],
         detail,
         choices: &[Choice::Restart, Choice::Quit],

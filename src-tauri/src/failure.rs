@@ -25,11 +25,11 @@ impl StartFailure {
             ),
             Self::Options(_) => (
                 "The settings cannot be used",
-                "The text below names the file and what is wrong in it. Correct it and try again.",
+                "You can see the file and its mistake below. Correct it and try again.",
             ),
             Self::Node(_) | Self::Endpoint(_) | Self::Thread(_) => (
                 "Covey could not start",
-                "The text below names the cause. Nothing in the data folder was deleted.",
+                "You can see the cause below. Nothing in the data folder was deleted.",
             ),
         };
 

@@ -225,7 +225,7 @@ fn unplaceable_agent_reports_why_and_starts_when_it_fits() {
             .all(|candidate| candidate.excluded == ["does not offer lens"]),
         "{explanation:?}"
     );
-    assert_eq!(waiting_reasons(&world, &agent), Some(vec!["no eligible computer".to_owned()]));
+    assert_eq!(waiting_reasons(&world, &agent), Some(vec!["no computer can run it".to_owned()]));
     let labels = BTreeMap::from([("lens".to_owned(), "wide".to_owned())]);
     world.ask(2, Command::SetLabels { labels });
 
@@ -274,7 +274,7 @@ fn affinity_and_anti_affinity_hold() {
         start_agent(&mut world, 2, near);
         world.run_for(Duration::from_secs(1));
         let reason = waiting_reasons(&world, &c).unwrap_or_default();
-        assert_eq!(reason, ["waits for b, which does not exist", "no eligible computer"]);
+        assert_eq!(reason, ["waits for b, which does not exist", "no computer can run it"]);
         start_agent(&mut world, 0, apart);
         start_agent(&mut world, 1, workload::spec(a.clone()));
 

@@ -55,6 +55,17 @@ fn member_that_becomes_a_reader_gets_the_key_also_after_the_loss_of_the_owner() 
 }
 
 #[test]
+fn secret_can_be_reverted_only_after_a_change() {
+    let mut world = World::cluster(setup(1, 3));
+
+    run(&mut world, 0, set("first"));
+    assert!(!view(&world, 0).can_revert);
+
+    run(&mut world, 0, set("second"));
+    assert!(view(&world, 0).can_revert);
+}
+
+#[test]
 fn removed_member_is_named_until_the_secret_changes() {
     let mut world = World::cluster(setup(1, 3));
     let removed_node = world.id(1);

@@ -72,7 +72,7 @@ fn problem_of_a_lost_node_states_what_became_of_its_agents() {
     let status = home.world.node(1).unwrap().status();
     let problem = status.problems.iter().find(|problem| problem.kind == ProblemKind::NodeDown);
     assert!(problem.unwrap().detail.starts_with("bot and notes moved to "), "{problem:?}");
-    assert!(status.headline.starts_with("2 agents run, but "), "{}", status.headline);
+    assert!(status.headline.starts_with("2 agents are running, but "), "{}", status.headline);
     assert_eq!(home.world.agent(1, &home.bot).unwrap().health, AgentHealth::Healthy);
 }
 

@@ -23,8 +23,8 @@ use crate::{
     variables::Variables,
 };
 
-/// Variables that hold no credential by convention. As secrets, their values would be masked in
-/// the logs.
+/// Well-known variables that never hold a credential. They are not made secrets, because secrets
+/// are masked in the logs, and everyday values such as `production` would vanish there.
 const PUBLIC_VARIABLES: [&str; 14] = [
     "GID",
     "HOME",
@@ -41,16 +41,17 @@ const PUBLIC_VARIABLES: [&str; 14] = [
     "UID",
     "UMASK",
 ];
-/// Variables of assistants that stand for folders.
+/// Variables that stand for folders in the MCP configurations of AI assistants.
 const FOLDER_VARIABLES: [&str; 2] = ["userHome", "workspaceFolder"];
 
-/// Origins of the variables of an agent.
+/// Where the values of an agent's environment variables come from. A value from outside the
+/// imported file is treated as sensitive.
 #[derive(Debug)]
 pub(crate) struct VariableOrigins<'a> {
-    /// Variables from outside the file that its references, such as `${TOKEN}`, have used.
+    /// Values from outside the file that were substituted for references such as `${TOKEN}`.
     pub(crate) references: &'a Variables,
-    /// Variables that count as credentials merely for where they are defined, each with that
-    /// source.
+    /// Variables that count as credentials only because of where they are defined, such as in an
+    /// `env_file`. Maps each name to a description of that source.
     pub(crate) sources: BTreeMap<String, String>,
     /// Names of the variables that the user does not want to become secrets.
     pub(crate) plain: &'a [String],
@@ -69,7 +70,7 @@ impl VariableOrigins<'_> {
         names
     }
 
-    /// Returns the source of a variable; `None` if the file itself states the value.
+    /// Describes where a variable's value comes from; `None` if it is written in the file itself.
     pub(crate) fn source(&self, name: &str, value: &str) -> Option<String> {
         if let Some(source) = self.sources.get(name) {
             return Some(source.clone());
@@ -93,16 +94,16 @@ pub(crate) fn derive(
     origins: &VariableOrigins<'_>,
     notes: &mut ImportNotes,
 ) -> Result<(), String> {
-    let mut access = stated_access(agent);
+    let mut access = access_without_variables(agent);
 
     let ImportedAgent { spec, secrets, .. } = &mut *agent;
     if let Some(env) = variables_mut(&mut spec.runtime) {
-        let (variables, concealed) = conceal(spec.name.as_str(), env, origins);
-        access.extend(variables);
-        for secret in &concealed {
+        let (variable_access, new_secrets) = conceal(spec.name.as_str(), env, origins);
+        access.extend(variable_access);
+        for secret in &new_secrets {
             spec.add_secret(&secret.name);
         }
-        secrets.extend(concealed);
+        secrets.extend(new_secrets);
     }
 
     for entry in access {
@@ -111,8 +112,8 @@ pub(crate) fn derive(
         }
     }
 
-    // Warn about sensitive values that remain readable. Variables need no warning, because the list
-    // of access shows them.
+    // Warn about sensitive values that remain readable, such as a token on a command line.
+    // Environment variables need no warning, because the access list already shows them.
     let mut fields = PlainField::of_agent(&agent.spec);
     fields.retain(|field| !field.is_variable());
     for text in describe_plain_values(&fields, &agent.secrets, origins) {
@@ -122,8 +123,8 @@ pub(crate) fn derive(
     agent.spec.check().map_err(|error| format!("{}: {error}", agent.service))
 }
 
-/// Lists the access that the specification of `agent` states, apart from its variables.
-fn stated_access(agent: &ImportedAgent) -> Vec<ImportAccess> {
+/// Lists the agent's files, privileges, commands, ports, and the existing secrets that it uses.
+fn access_without_variables(agent: &ImportedAgent) -> Vec<ImportAccess> {
     let spec = &agent.spec;
     let mut access = runtime_access(&spec.runtime);
     for line in command_lines(&spec.runtime) {
@@ -155,7 +156,8 @@ fn port_addresses(spec: &AgentSpec, port: &Port) -> Vec<String> {
     }
 
     match port.published.or(port.tcp_number()) {
-        // Other nodes cannot forward a privileged number to their own `localhost`.
+        // A privileged port gets no `localhost` address, because other nodes cannot listen on it to
+        // forward it.
         Some(number) if spec.privileged_ports().contains(&number) => {}
         Some(number) => addresses.push(format!("localhost:{number}")),
         None if addresses.is_empty() => addresses.push(format!("a free port for {}", port.name)),
@@ -165,7 +167,8 @@ fn port_addresses(spec: &AgentSpec, port: &Port) -> Vec<String> {
     addresses
 }
 
-/// Notes the secrets that a schedule gets, and the values from outside the file that it shows.
+/// Adds notes about a schedule to the plan: which secrets its job gets, and which values from
+/// outside the file it contains in plain text.
 pub(crate) fn note_schedule(
     schedule: &ImportedSchedule,
     origins: &VariableOrigins<'_>,
@@ -176,14 +179,19 @@ pub(crate) fn note_schedule(
         .iter()
         .flat_map(|job| &job.secrets)
         .map(|name| format!("it gets the secret {name}"));
-    let values = describe_plain_values(&PlainField::of_schedule(schedule), &[], origins);
+    let imported_secrets: &[ImportedSecret] = &[];
+    let values =
+        describe_plain_values(&PlainField::of_schedule(schedule), imported_secrets, origins);
 
+    // These notes are not about any service.
+    let service = None;
     for text in secrets.chain(values) {
-        notes.add(ImportNoteKind::Changed, None, format!("schedule {}: {text}", schedule.name));
+        notes.add(ImportNoteKind::Changed, service, format!("schedule {}: {text}", schedule.name));
     }
 }
 
-/// Returns a sentence for each value in `fields` that comes from outside the file, or is a secret.
+/// Returns a warning for each sensitive value that is readable in `fields`: a value from outside
+/// the file, or the value of one of `secrets`.
 fn describe_plain_values(
     fields: &[PlainField],
     secrets: &[ImportedSecret],
@@ -193,8 +201,8 @@ fn describe_plain_values(
     for field in fields {
         let mut names = origins.references_in(&field.text);
         for ImportedSecret { name, value } in secrets {
-            // Only real credentials count. The name of a database in an `env_file` becomes a secret
-            // too, but may occur elsewhere by chance.
+            // Warn only about real credentials. A harmless value in an `env_file`, such as a
+            // database name, becomes a secret too, and may well occur elsewhere by chance.
             if is_credential(name.variable(), value.reveal()) && occurs(value.reveal(), &field.text)
             {
                 names.push(name.variable());
@@ -203,8 +211,9 @@ fn describe_plain_values(
 
         for name in names {
             let place = field.name();
-            sentences
-                .insert(format!("{place} has the value of {name}, which every member can read"));
+            sentences.insert(format!(
+                "{place} has the value of {name}, which every computer in the cluster can read"
+            ));
         }
     }
 
@@ -219,10 +228,11 @@ pub(crate) fn variables_mut(runtime: &mut Runtime) -> Option<&mut BTreeMap<Strin
     runtime.standalone_service_mut().map(|service| &mut service.env)
 }
 
-/// Removes the credentials from `env`. Returns the variables that a plan lists, and the secrets.
+/// Moves the sensitive variables out of `env` and into secrets. Returns an access entry for each
+/// sensitive variable, including those that stay in `env`, and the new secrets.
 ///
-/// The `scope` of the secrets begins with the agent's name, so that a file cannot overwrite the
-/// secret of another agent.
+/// Each secret is named `scope/VARIABLE`. The scope begins with the agent's name, so that an
+/// imported file cannot overwrite another agent's secret.
 pub(crate) fn conceal(
     scope: &str,
     env: &mut BTreeMap<String, String>,
@@ -238,7 +248,7 @@ pub(crate) fn conceal(
             continue;
         }
 
-        // The host replaces `${PORT}` in ordinary variables only.
+        // `${PORT}` is filled in when the agent starts, but not inside secrets.
         let stays_plain = PUBLIC_VARIABLES.contains(&name.as_str())
             || origins.plain.contains(&name)
             || value.contains("${PORT");
@@ -279,7 +289,7 @@ fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
 fn project_access(project: &Project) -> Vec<ImportAccess> {
     let mut access = Vec::new();
     for volume in project.services.values().flat_map(|service| &service.volumes) {
-        // A data volume belongs to the agent itself, and opens nothing else on the computer.
+        // A data volume is the agent's own storage, and gives no access to anything else.
         let source = volume.split(':').next().unwrap_or_default();
         if !project.is_data_volume(source) {
             access.push(volume_access(volume));
@@ -338,9 +348,10 @@ fn privileges(service: &ProjectService) -> Vec<String> {
     names
 }
 
-/// Returns the commands that the file states, for display. The default commands of images are not
-/// included.
+/// Returns the commands that are written in the imported file, for display. The default commands of
+/// images are not included.
 fn command_lines(runtime: &Runtime) -> Vec<String> {
+    // Each command is a list of words.
     let commands: Vec<Vec<String>> = match runtime {
         Runtime::Project(project) => project
             .services

@@ -1,9 +1,12 @@
 //! Adoption: Covey takes over a stack that Docker Compose has been running.
 //!
 //! The compose file may have changed since Compose created the containers, so the planned stack is
-//! compared with them first. A difference that could start the stack on other data, or its data
-//! under another image, is an *obstacle* to the adoption. Other differences are only listed, and
-//! the file prevails, as in `docker compose up`.
+//! compared with them first. A difference is an *obstacle*, and prevents the adoption, if a service
+//! could start without its data, or open its data with a different image. Other differences are
+//! only listed, and the file prevails, as in `docker compose up`.
+//!
+//! An *anonymous* volume is one that the container engine (Docker or Podman) created under a random
+//! name. The compose file does not contain that name, so Covey has to record it to keep the data.
 
 mod differences;
 mod origin;
@@ -22,8 +25,9 @@ pub use self::origin::ComposeOrigin;
 use crate::plan::{Adoption, ImportNeed, ImportNotes, ImportedAgent};
 
 impl ImportedAgent {
-    /// Gives the services the names and anonymous volumes of their `containers`, and compares each
-    /// service with its container. `notes` are the notes of the import's plan.
+    /// Plans the takeover of the existing `containers`. Each service inherits its container's name
+    /// and anonymous volumes, and is compared with that container. `notes` come from the import's
+    /// plan, and tell which variables have no value.
     pub fn adopt(&mut self, containers: &[ComposeContainer], notes: &ImportNotes) -> Adoption {
         let mut adoption = Adoption {
             containers: containers.iter().map(|container| container.id.clone()).collect(),
@@ -40,15 +44,15 @@ impl ImportedAgent {
             start_order.iter().position(|name| *name == container.service)
         });
 
-        // A placeholder, which Covey leaves when it releases a stack, has no settings to compare.
-        // With nothing but placeholders, any value may differ.
-        let mut has_other_values =
+        // When Covey hands a stack back to Compose, it leaves placeholder containers, which have no
+        // settings to compare. If there are only placeholders, we must assume that values differ.
+        let mut values_may_differ =
             containers.iter().all(|container| container.state == ComposeState::Placeholder);
         for container in ordered {
             adoption.take_over(project, container);
             if container.state != ComposeState::Placeholder {
                 let found = differences::between(project, &self.secrets, container);
-                has_other_values |= found.has_other_values;
+                values_may_differ |= found.has_other_values;
                 adoption.differences.extend(found.sentences);
             }
         }
@@ -57,25 +61,30 @@ impl ImportedAgent {
             adoption.check_count(name, containers);
         }
 
-        if has_other_values {
+        // An unset variable is harmless if the containers have the planned values anyway.
+        if values_may_differ {
             adoption.check_unset_variables(notes);
         }
         adoption
     }
 
-    /// Adds the anonymous volumes that the `stored` version has adopted. The compose file does not
-    /// name them, so importing it again would otherwise lose them.
-    pub fn keep_adopted_volumes(&mut self, stored: &Project) {
+    /// Carries adopted anonymous volumes over from `previous`, the version of this stack that the
+    /// cluster already has. The compose file does not name them, so importing it again would
+    /// otherwise lose them.
+    pub fn keep_adopted_volumes(&mut self, previous: &Project) {
         let Runtime::Project(project) = &mut self.spec.runtime else { return };
 
-        for (name, service) in &stored.services {
+        for (name, service) in &previous.services {
             for mount in service.volumes.iter().map(|text| Mount::parse(text)) {
-                let volume = stored.engine_source(mount.source);
-                let is_anonymous = stored
+                let volume = previous.engine_source(mount.source);
+                let is_anonymous = previous
                     .services
                     .keys()
                     .any(|owner| mount.source == Mount::anonymous_name(owner, mount.target));
-                if is_anonymous && volume != mount.source {
+                // An adopted volume keeps the engine's name, which differs from Covey's name for
+                // it.
+                let is_adopted = volume != mount.source;
+                if is_anonymous && is_adopted {
                     bind_anonymous(project, name, mount, volume);
                 }
             }
@@ -84,7 +93,7 @@ impl ImportedAgent {
 }
 
 impl Adoption {
-    /// Makes a service the successor of its container, and records what stands in the way.
+    /// Sets up the container's service to replace that container, and records any obstacles.
     fn take_over(&mut self, project: &mut Project, container: &ComposeContainer) {
         let name = &container.service;
         let Some(service) = project.services.get_mut(name) else {
@@ -123,10 +132,11 @@ impl Adoption {
         }
     }
 
-    /// Checks that a service finds the files of its container at the target of a mount.
+    /// Checks that the service `name` will mount the same files at the same path as its container.
     fn check_mount(&mut self, project: &Project, name: &str, mount: &ComposeMount) {
         let ComposeMount { source, device, target, .. } = mount;
-        let planned = source_at(project, name, target).map(|stated| project.engine_source(stated));
+        let planned =
+            source_at(project, name, target).map(|in_file| project.engine_source(in_file));
         let is_planned = |actual: &String| planned.map(Path::new) == Some(Path::new(actual));
         if is_planned(source) || device.as_ref().is_some_and(is_planned) {
             return;
@@ -135,7 +145,8 @@ impl Adoption {
         let planned = planned.unwrap_or("nothing");
         let text = format!("{name} has {source} at {target}, but the file mounts {planned} there");
 
-        // Only a writable mount that is not a part of the system can hold the service's data.
+        // A mismatch is an obstacle only if the mount may hold the service's data. A read-only
+        // mount does not, nor does a system path such as the engine's socket.
         if mount.is_writable && SystemPath::of(source).is_none() {
             self.obstacles.push(format!("{text}: correct the file or its variables"));
         } else {
@@ -143,7 +154,8 @@ impl Adoption {
         }
     }
 
-    /// Checks that a service has one container.
+    /// Records an obstacle if the service `name` has several containers, and a difference if it is
+    /// not running while others are.
     fn check_count(&mut self, name: &str, containers: &[ComposeContainer]) {
         let own: Vec<_> = containers.iter().filter(|container| container.service == name).collect();
 
@@ -187,12 +199,13 @@ fn adopt_anonymous(project: &mut Project, service: &str, mount: &ComposeMount) {
     bind_anonymous(project, service, planned, &mount.source);
 }
 
-/// Makes the engine's `volume` the anonymous `mount` of a service, unless the service mounts
-/// something else there.
+/// Adds `mount` to the service `name`, and backs it with the engine's existing `volume`. Does
+/// nothing if the compose file mounts something else at that path.
 fn bind_anonymous(project: &mut Project, name: &str, mount: Mount<'_>, volume: &str) {
     let Mount { source, target, is_read_only } = mount;
     match source_at(project, name, target) {
-        Some(stated) if stated != source => return,
+        Some(planned) if planned != source => return,
+        // The service has this mount already.
         Some(_) => {}
         None => {
             let Some(service) = project.services.get_mut(name) else { return };
@@ -214,10 +227,10 @@ fn source_at<'a>(project: &'a Project, service: &str, target: &str) -> Option<&'
         .map(|mount| mount.source)
 }
 
-/// Returns `true` unless a container's `actual` image is known to differ from the `stated` image.
-fn is_same_image(stated: &str, actual: &str) -> bool {
-    // Tools that recreate containers leave an id, which cannot be compared with a name.
-    actual.starts_with("sha256:") || comparable_name(stated) == comparable_name(actual)
+/// Returns `true` unless a container's `actual` image is known to differ from the `planned` image.
+fn is_same_image(planned: &str, actual: &str) -> bool {
+    // Some tools recreate a container from an image id, which cannot be compared with a name.
+    actual.starts_with("sha256:") || comparable_name(planned) == comparable_name(actual)
 }
 
 /// Returns the name of an image without the parts that engines add, or its digest if it has one.

@@ -26,7 +26,7 @@ use crate::{
     variables::Variables,
 };
 
-/// Configuration of an assistant; the part about MCP servers.
+/// The part of an assistant's configuration that lists MCP servers.
 #[derive(Deserialize)]
 struct AssistantConfiguration {
     #[serde(default, alias = "mcpServers")]
@@ -49,7 +49,7 @@ struct ConfiguredServer {
     headers: BTreeMap<String, String>,
     #[serde(default)]
     disabled: bool,
-    /// All remaining keys, which the plan reports as not taken over, except for `type`.
+    /// All remaining keys. Except for `type`, the plan reports them as unsupported.
     #[serde(flatten)]
     others: BTreeMap<String, Value>,
 }
@@ -96,7 +96,7 @@ fn omission(server: &ConfiguredServer) -> Option<String> {
     }
     if has_partial_input(server) {
         let reason =
-            "state `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
+            "write `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
         return Some(reason.to_owned());
     }
 
@@ -124,7 +124,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         }
 
         for key in server.others.keys().filter(|key| *key != "type") {
-            let note = format!("{key}: it has no counterpart");
+            let note = format!("{key}: Covey has no such setting");
             notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
 
@@ -161,7 +161,8 @@ fn known_variables(source: &ImportSource<'_>) -> Result<Variables, String> {
     let home = environment.get("HOME").cloned().unwrap_or_default();
     environment.insert("userHome".to_owned(), home);
 
-    Variables::new(environment, "")
+    let no_dot_env = "";
+    Variables::new(environment, no_dot_env)
 }
 
 /// Returns the agent of a server that is started by a command. `service` is the name of the server
@@ -173,23 +174,23 @@ fn local_agent(
     variables: &mut Variables,
     notes: &mut ImportNotes,
 ) -> Result<ImportedAgent, String> {
-    let in_service = |error: String| format!("{service}: {error}");
+    let with_service_name = |error: String| format!("{service}: {error}");
 
     for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {
-        *text = expand(text, variables).map_err(in_service)?;
+        *text = expand(text, variables).map_err(with_service_name)?;
     }
 
-    // The placeholders for input are removed first, because they look like references.
+    // Take out the `${input:…}` placeholders first, or `expand` would mistake them for variables.
     let secrets = take_inputs(&mut server.env, &service, notes)?;
     for value in server.env.values_mut() {
-        *value = expand(value, variables).map_err(in_service)?;
+        *value = expand(value, variables).map_err(with_service_name)?;
     }
 
     // Every variable in `env` counts as a credential, whatever its name.
     let sources = server.env.keys().map(|name| (name.clone(), "env".to_owned())).collect();
 
     let name = agent_name(source.options.prefix.as_ref(), &service)?;
-    let mut spec = server_spec(name, server, project_folder(source)).map_err(in_service)?;
+    let mut spec = server_spec(name, server, project_folder(source)).map_err(with_service_name)?;
     spec.secrets = secrets;
     if spec.placement.strategy == PlacementStrategy::Pinned {
         let note = "stays on this computer, where its files are".to_owned();
@@ -205,7 +206,7 @@ fn local_agent(
 /// Replaces references such as `${HOME}`, `${PORT:-8000}` and `${env:HOME}`. A `$` without a brace
 /// is kept as it is.
 fn expand(text: &str, variables: &mut Variables) -> Result<String, String> {
-    // Escape every other `$` as `$$`, because `Variables` also expands `$NAME`.
+    // `Variables` would also expand `$NAME`, so escape each `$` that has no brace as `$$`.
     let parts: Vec<String> = text.split("${").map(|part| part.replace('$', "$$")).collect();
     variables.expand(&parts.join("${").replace("${env:", "${"))
 }
@@ -267,7 +268,9 @@ fn server_spec(
         .chain([&command])
         .any(|word| !word.starts_with('/') && names_file(word, project));
     let folder = match (cwd, project) {
-        (Some(stated), _) => Some(stated),
+        (Some(cwd), _) if Path::new(&cwd).has_root() => Some(cwd),
+        (Some(cwd), Some(project)) => Some(project.join(cwd).display().to_string()),
+        (Some(cwd), None) => return Err(needs_folder(&cwd)),
         (None, Some(project)) if has_relative_path => Some(project.display().to_string()),
         (None, _) => None,
     };
@@ -295,5 +298,26 @@ fn names_file(word: &str, project: Option<&Path>) -> bool {
     match project {
         Some(project) => word.contains(['/', '.']) && project.join(word).exists(),
         None => word.starts_with('/') && Path::new(word).exists(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn relative_working_folder_is_inside_the_project() {
+        let spec_in = |project: Option<&Path>| {
+            let server = read_json(r#"{ "command": "serve", "cwd": "tools" }"#).unwrap();
+            server_spec("files".parse().unwrap(), server, project)
+        };
+        let project = Path::new("/project");
+
+        let Runtime::Program(program) = spec_in(Some(project)).unwrap().runtime else {
+            panic!("the server is not a program");
+        };
+
+        assert_eq!(program.folder, Some(project.join("tools").display().to_string()));
+        assert_eq!(spec_in(None).unwrap_err(), needs_folder("tools"));
     }
 }

@@ -26,16 +26,16 @@ use crate::{
     stack::{FileDiff, StackSources},
 };
 
-/// Parts of a cluster that a file describes or names.
+/// The current state of a cluster, as far as an import or an export needs it.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterContents {
     pub agents: Vec<ExistingAgent>,
     pub schedules: Vec<ImportedSchedule>,
     /// Names of the members.
     pub computers: Vec<String>,
-    /// All secrets. A value is `None` unless it is needed and this node can read it.
+    /// All secrets. A value is loaded only if the caller needs it and this node can decrypt it.
     pub secrets: BTreeMap<SecretName, Option<SecretValue>>,
-    /// Compose texts of the stacks that are needed and that this node can read.
+    /// The stored compose and environment files of stacks, loaded under the same conditions.
     pub texts: BTreeMap<Name, StackSources>,
     /// The node that makes the comparison, and that has the file.
     pub node: Option<NodeId>,
@@ -51,7 +51,7 @@ pub struct ExistingAgent {
     pub is_stopped: bool,
 }
 
-/// Steps that make a cluster equal a plan, and the reasons against them.
+/// The steps that make a cluster match a plan, and anything that prevents them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ImportComparison {
     /// Steps in order: the agents, the schedules, and then the removals.
@@ -72,9 +72,9 @@ pub struct ImportStep {
     pub changes: Vec<FieldChange>,
     /// `true` if the existing agent has a data folder.
     pub has_data: bool,
-    /// Differences of the compose text of a stack.
+    /// Line-by-line changes to a stack's compose and environment files.
     pub diffs: Vec<FileDiff>,
-    /// Reason why the text of a stack replaces the present one only with consent.
+    /// Why the user must confirm before the stack's stored files are replaced, if that is so.
     pub question: Option<String>,
 }
 
@@ -133,11 +133,13 @@ impl ClusterContents {
             port.number = port.number.or(old_port.and_then(Port::tcp_number));
         }
 
-        if let (Some(new), Some(present)) = (spec.document(), old.document())
+        // A plan that was freshly read from a file doesn't know which secrets (`parts`) hold the
+        // cluster's copy of that file. If the path is the same, keep pointing to that copy.
+        if let (Some(new), Some(current)) = (spec.document(), old.document())
             && new.parts.is_empty()
-            && new.file == present.file
+            && new.file == current.file
         {
-            spec.set_document(Some(present.clone()));
+            spec.set_document(Some(current.clone()));
         }
 
         spec.inherit_data_folder(old);
@@ -165,7 +167,7 @@ impl ClusterContents {
         let mut obstacles = self.unknown_computers(plan);
         obstacles.extend(plan.agents.iter().flat_map(ImportedAgent::mount_obstacles));
         obstacles.extend(self.text_obstacles(plan));
-        obstacles.extend(self.taken_ports(plan));
+        obstacles.extend(self.port_conflicts(plan));
 
         ImportComparison { steps, obstacles, missing_secrets: self.missing_secrets(plan) }
     }
@@ -252,19 +254,21 @@ impl ClusterContents {
             return ImportStep::new(name, ImportSubject::Schedule, ImportAction::Add);
         };
 
-        // If the file names no time zone, the schedule keeps its present one.
+        // If the file names no time zone, the schedule keeps its current one.
         let zone = schedule.zone.clone().or_else(|| old.zone.clone());
         let new = ImportedSchedule { zone, ..schedule.clone() };
 
         let before = serde_json::to_value(old).unwrap_or_default();
         let after = serde_json::to_value(new).unwrap_or_default();
-        let changes = field_changes("", &before, &after);
+        let root_path = "";
+        let changes = field_changes(root_path, &before, &after);
 
         let action = if changes.is_empty() { ImportAction::Keep } else { ImportAction::Change };
         ImportStep { changes, ..ImportStep::new(name, ImportSubject::Schedule, action) }
     }
 
-    /// Returns the steps for the schedules and agents of the plan's scope that the plan lacks.
+    /// Returns a removal step for each schedule and agent that belongs to the file, but that the
+    /// file no longer lists.
     fn removals(&self, plan: &ImportPlan) -> Vec<ImportStep> {
         let mut steps = Vec::new();
 
@@ -306,10 +310,10 @@ impl ClusterContents {
     }
 
     /// Returns an obstacle for each port number in the plan that belongs to a different agent.
-    fn taken_ports(&self, plan: &ImportPlan) -> Vec<String> {
+    fn port_conflicts(&self, plan: &ImportPlan) -> Vec<String> {
         let mut owners = BTreeMap::new();
         for ExistingAgent { spec, .. } in &self.agents {
-            // An agent that is in the plan gives up its present ports.
+            // The plan replaces this agent, so its current ports become free.
             if plan.agents.iter().any(|planned| planned.spec.name == spec.name) {
                 continue;
             }
@@ -387,7 +391,7 @@ impl ImportScope {
     }
 }
 
-/// Returns the fixed port numbers that an agent claims.
+/// Returns the fixed port numbers that an agent uses.
 fn port_numbers(spec: &AgentSpec) -> Vec<u16> {
     spec.ports.iter().filter_map(|port| port.published.or(port.tcp_number())).collect()
 }

@@ -103,6 +103,7 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     let scope = extension.scope(&name, prefix)?;
     agents.extend(extension.agents(prefix, variables, plain, &mut notes)?);
 
+    // Schedules are named `stack/schedule`, unless the file describes the whole cluster.
     let namespace = if scope == ImportScope::Cluster { None } else { Some(&name) };
     let schedules = extension.schedules(namespace)?;
     for schedule in &schedules {
@@ -174,14 +175,16 @@ fn project_agent(
 
     let names: BTreeSet<String> = project.services.keys().cloned().collect();
     for (service, value) in &mut project.services {
+        // Drop dependencies on services that won't run, for example because of their profile.
         for (on, _) in value.depends_on.extract_if(.., |on, _| !names.contains(on)) {
             let note = format!("depends_on: {on} is left out");
             notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
         }
 
-        // Compose keeps a stopped container, and with it the files outside of its volumes.
+        // Compose keeps a stopped container, and with it any files written outside its volumes.
+        // Covey doesn't, so warn about a service that has no volume to write to.
         if !value.volumes.iter().any(|volume| can_hold_data(volume)) {
-            let note = "files outside of the image's volumes are set aside at each stop";
+            let note = "files outside its volumes are moved to Covey's leftover files at each stop";
             notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
         }
     }
@@ -191,19 +194,25 @@ fn project_agent(
     let mut spec = project.into_spec(name.clone(), ports);
     spec.placement = placement;
 
-    // Pinning is only a default: the fields of `x-covey` are applied on top of it.
+    // A stack that needs something from this computer is pinned to it, unless `x-covey` declares
+    // that all computers have the same folders. Pinning is only a default, so `x-covey` is applied
+    // again afterwards and may override it.
     if !ties.is_empty() && !extension.project(&spec)?.spec.placement.shared_folders {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     let mut agent = ImportedAgent { secrets, taken_over, ..extension.project(&spec)? };
 
     if !ties.is_empty() {
-        let place = if agent.spec.placement.strategy == PlacementStrategy::Pinned {
+        let restriction = if agent.spec.placement.strategy == PlacementStrategy::Pinned {
             "stays on one computer"
         } else {
             "needs on each computer"
         };
-        notes.add(ImportNoteKind::Changed, None, format!("{name} {place}: {}", ties.join(", ")));
+        notes.add(
+            ImportNoteKind::Changed,
+            None,
+            format!("{name} {restriction}: {}", ties.join(", ")),
+        );
     }
 
     network::separate_replicas(&mut agent.spec);
@@ -223,8 +232,8 @@ fn can_hold_data(volume: &str) -> bool {
     !mount.is_read_only && SystemPath::of(mount.source).is_none()
 }
 
-/// Lists the paths, devices and networks that tie a project to one computer, whatever the classes
-/// of its mounts.
+/// Lists the system paths, devices and networks that tie a project to one computer. Ordinary
+/// folders and volumes are judged later, by the module `mounts`.
 fn ties_to_computer(project: &Project) -> Vec<String> {
     let mut ties = Vec::new();
     for path in project.node_paths() {
@@ -249,15 +258,16 @@ fn ties_to_computer(project: &Project) -> Vec<String> {
     ties
 }
 
-/// Returns the name of the project in Compose: the stated one, or that of the file's folder.
+/// Returns the name that Compose would give the project. It comes from the user's option, from
+/// `COMPOSE_PROJECT_NAME`, from `name:` in the file, or from the file's folder, in that order.
 fn project_name(
     source: &ImportSource<'_>,
     root: &Yaml,
     variables: &Variables,
 ) -> Result<String, String> {
-    let stated = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty());
+    let from_variable = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty());
     let folder = source.folder.as_ref().and_then(|folder| folder.file_name()?.to_str());
-    let name = source.options.name.as_deref().or(stated).or(root.text_of("name")).or(folder);
+    let name = source.options.name.as_deref().or(from_variable).or(root.text_of("name")).or(folder);
     if name.is_none() && !root.pairs_of("services").is_empty() {
         return Err("the stack needs a name: add a line such as `name: wiki`".to_owned());
     }

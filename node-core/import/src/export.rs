@@ -13,7 +13,7 @@ use ts_rs::TS;
 
 use crate::{compare::ClusterContents, extension::Extension, passwords::PlainPasswords};
 
-/// Words that some reader of YAML takes for a switch or for `null`.
+/// Words that need quotes, because some YAML parsers read them as a boolean or as `null`.
 const KEYWORDS: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y", "yes"];
 
 /// File that describes a cluster.
@@ -21,9 +21,9 @@ const KEYWORDS: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y
 pub struct ClusterFile {
     /// Compose file in YAML.
     pub text: String,
-    /// Sentences on what a new cluster needs besides the file. They are also comments in `text`.
+    /// Sentences that say what the file lacks, such as data. They are also comments in `text`.
     pub omissions: Vec<String>,
-    /// Sentences on the passwords that the file contains or may contain, which are comments too.
+    /// Warnings that the file contains, or may contain, passwords. They are comments in `text` too.
     pub warnings: Vec<String>,
 }
 
@@ -33,7 +33,7 @@ impl ClusterContents {
     pub fn export(&self) -> ClusterFile {
         let mut agents = Map::new();
         for agent in &self.agents {
-            let mut fields = stated_fields(&agent.spec);
+            let mut fields = non_default_fields(&agent.spec);
             if let Some(on) = &agent.on {
                 fields.insert("on".to_owned(), Value::String(on.clone()));
             }
@@ -45,7 +45,8 @@ impl ClusterContents {
 
         let mut schedules = Map::new();
         for schedule in &self.schedules {
-            schedules.insert(schedule.name.to_string(), Value::Object(stated_fields(schedule)));
+            schedules
+                .insert(schedule.name.to_string(), Value::Object(non_default_fields(schedule)));
         }
 
         let passwords = self.plain_passwords();
@@ -59,7 +60,8 @@ impl ClusterContents {
         }
 
         let root = json!({ "scope": "cluster", "agents": agents, "schedules": schedules });
-        write_entry(&mut lines, &format!("{}:", Extension::KEY), 1, &root);
+        let depth = 1;
+        write_entry(&mut lines, &format!("{}:", Extension::KEY), depth, &root);
 
         ClusterFile { text: lines.join("\n") + "\n", omissions, warnings }
     }
@@ -111,7 +113,7 @@ impl ClusterContents {
             .collect();
 
         let mut with_data = BTreeSet::new();
-        let mut with_text = BTreeSet::new();
+        let mut with_compose_file = BTreeSet::new();
         let mut with_files = BTreeSet::new();
         for agent in &self.agents {
             let spec = &agent.spec;
@@ -119,7 +121,7 @@ impl ClusterContents {
                 with_data.insert(spec.name.as_str());
             }
             if spec.document().is_some() {
-                with_text.insert(spec.name.as_str());
+                with_compose_file.insert(spec.name.as_str());
             }
             if matches!(&spec.runtime, Runtime::Program(program) if program.tree.is_some()) {
                 with_files.insert(spec.name.as_str());
@@ -136,7 +138,7 @@ impl ClusterContents {
         let lists = [
             ("values of the secrets", secrets),
             ("data of", with_data),
-            ("compose text of", with_text),
+            ("compose text of", with_compose_file),
             ("stored files of", with_files),
         ];
         lists
@@ -152,7 +154,7 @@ impl ClusterContents {
 /// Returns the fields of `item`, without its name and without default values.
 ///
 /// Defaults are found by trial: a field is dropped if the rest still parses to the same item.
-fn stated_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> Map<String, Value> {
+fn non_default_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> Map<String, Value> {
     // Cannot fail: all fields can be serialized as JSON.
     let mut root = serde_json::to_value(item).unwrap_or_default();
 
@@ -190,7 +192,8 @@ fn stated_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> Map<S
     fields
 }
 
-/// Appends `value` after `head`, which is a key or a dash. Its parts are indented `depth` times.
+/// Writes `value` as YAML after `head`, which is a key or a list item's dash. Nested entries are
+/// indented by `depth` levels.
 fn write_entry(lines: &mut Vec<String>, head: &str, depth: usize, value: &Value) {
     let indent = "  ".repeat(depth);
 
@@ -241,7 +244,7 @@ fn is_word(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "_./-".contains(c))
 }
 
-/// Returns `text` in double quotes, with escapes for all that YAML would not keep.
+/// Returns `text` as a double-quoted YAML string.
 fn quote(text: &str) -> String {
     format!("\"{}\"", text.chars().map(escape).collect::<String>())
 }

@@ -19,7 +19,7 @@ use crate::{
     yaml::Yaml,
 };
 
-/// Fields whose entries are texts, also where YAML would read a number or a switch.
+/// Fields whose entries must be strings, even if they look like a number (`PORT: 80`) or a boolean.
 const TEXT_FIELDS: [&str; 6] = ["command", "entrypoint", "env", "labels", "metadata", "needs"];
 
 /// Contents of `x-covey` at the top of a file.
@@ -32,11 +32,12 @@ pub(crate) struct Extension {
     project: Map<String, Value>,
     /// Reaction to newer images of the services.
     updates: Option<UpdateMode>,
-    /// Places that an automatic update may change, although no rollback restores them.
+    /// Folders and volumes that an automatic update may change, although a rollback can't restore
+    /// them.
     update_without_rollback: Vec<String>,
     agents: Map<String, Value>,
     schedules: Map<String, Value>,
-    /// Classes of mounts, by their source as the file states it.
+    /// The class that the user has chosen for each mount, by its path or volume name in the file.
     pub(crate) mounts: BTreeMap<String, String>,
 }
 
@@ -49,16 +50,16 @@ impl Extension {
         let Some(value) = root.get(Self::KEY) else { return Ok(Self::default()) };
 
         let mut value = value.to_json();
-        restore_texts(&mut value);
+        stringify_text_fields(&mut value);
         serde_json::from_value(value).map_err(|error| format!("x-covey: {error}"))
     }
 
-    /// Returns `true` if the extension states fields of the project.
+    /// Whether `x-covey` has any settings for the stack itself.
     pub(crate) fn has_project(&self) -> bool {
         !self.project.is_empty() || self.updates.is_some()
     }
 
-    /// Returns the stated reaction to newer images.
+    /// Returns the policy for image updates, if the file sets one.
     pub(crate) fn update_policy(&self) -> Result<Option<UpdatePolicy>, String> {
         let without_rollback = self.update_without_rollback.clone();
         if self.updates != Some(UpdateMode::Automatic) && !without_rollback.is_empty() {
@@ -71,7 +72,8 @@ impl Extension {
         Ok(self.updates.map(|mode| UpdatePolicy { mode, without_rollback }))
     }
 
-    /// Returns the scope of the file whose project has the name `project`.
+    /// Returns the file's scope: which of the cluster's agents and schedules it may change or
+    /// remove. `project` is the name of its stack.
     pub(crate) fn scope(
         &self,
         project: &Name,
@@ -90,7 +92,7 @@ impl Extension {
         }
     }
 
-    /// Returns the agent for the specification of the project, with the stated fields.
+    /// Applies the fields under `x-covey.project` to `spec`, and returns the resulting agent.
     pub(crate) fn project(&self, spec: &AgentSpec) -> Result<ImportedAgent, String> {
         let derived = ["name", "ports", "runtime", "secrets"];
         if let Some(key) = derived.iter().find(|key| self.project.contains_key(**key)) {
@@ -98,7 +100,7 @@ impl Extension {
         }
 
         let name = spec.name.to_string();
-        agent(name, self.project.clone(), |fields| overlay(spec, &fields))
+        build_agent(name, self.project.clone(), |fields| overlay(spec, &fields))
             .map_err(|error| format!("x-covey: project: {error}"))
     }
 
@@ -117,7 +119,8 @@ impl Extension {
                 .read_agent(name, fields, prefix)
                 .map_err(|error| format!("x-covey: agents: {name}: {error}"))?;
 
-            // A value that the file itself states stays plain, even if it looks like a credential.
+            // `plain` lists the variables that must not become secrets. Add those whose value is
+            // written in the file itself, even if they look like credentials.
             let origins = VariableOrigins { references, sources: [].into(), plain };
             let mut plain = plain.to_vec();
             if let Some(env) = access::variables_mut(&mut agent.spec.runtime) {
@@ -142,8 +145,8 @@ impl Extension {
         fields: &Value,
         prefix: Option<&Name>,
     ) -> Result<ImportedAgent, String> {
-        let fields = named(name, fields)?;
-        let mut agent = agent(name.to_owned(), fields, |fields| parse(&fields))?;
+        let fields = fields_with_name(name, fields)?;
+        let mut agent = build_agent(name.to_owned(), fields, |fields| parse(&fields))?;
         if let Some(prefix) = prefix {
             self.add_prefix(prefix, &mut agent.spec)?;
         }
@@ -188,7 +191,7 @@ impl Extension {
 
 /// Reads one entry of `schedules`.
 fn read_schedule(name: &str, fields: &Value) -> Result<ImportedSchedule, String> {
-    let fields = named(name, fields)?;
+    let fields = fields_with_name(name, fields)?;
     let mut schedule: ImportedSchedule = parse(&Value::Object(fields))?;
     schedule.check()?;
 
@@ -202,7 +205,7 @@ fn read_schedule(name: &str, fields: &Value) -> Result<ImportedSchedule, String>
 }
 
 /// Returns the fields of an entry, together with its name.
-fn named(name: &str, fields: &Value) -> Result<Map<String, Value>, String> {
+fn fields_with_name(name: &str, fields: &Value) -> Result<Map<String, Value>, String> {
     let mut fields = fields.as_object().cloned().ok_or("expected a mapping")?;
     match fields.insert("name".to_owned(), name.into()) {
         Some(_) => Err("the key of the entry is its name; remove `name`".to_owned()),
@@ -212,7 +215,7 @@ fn named(name: &str, fields: &Value) -> Result<Map<String, Value>, String> {
 
 /// Builds an agent from `fields`. `on` and `stopped` are not part of a specification, so they are
 /// taken out before `to_spec` reads the rest.
-fn agent(
+fn build_agent(
     name: String,
     mut fields: Map<String, Value>,
     to_spec: impl FnOnce(Value) -> Result<AgentSpec, String>,
@@ -227,7 +230,7 @@ fn agent(
     Ok(ImportedAgent { on, is_stopped, ..ImportedAgent::new(name, spec) })
 }
 
-/// Returns `base` with the stated `fields`; mappings are merged, and other values replaced.
+/// Applies `fields` on top of `base`. Mappings are merged, and other values are replaced.
 pub(crate) fn overlay<T: Serialize + DeserializeOwned>(
     base: &T,
     fields: &Value,
@@ -247,24 +250,24 @@ fn merge_fields(base: &mut Value, fields: &Value) {
     }
 }
 
-/// Parses a value, and refuses the keys that its type would ignore.
+/// Parses a value, and fails on keys that serde would silently ignore, such as misspelled ones.
 fn parse<T: Serialize + DeserializeOwned>(value: &Value) -> Result<T, String> {
     let parsed: T = serde_json::from_value(value.clone()).map_err(|error| error.to_string())?;
 
     // A key that does not survive the round trip was ignored.
-    let known = serde_json::to_value(&parsed).map_err(|error| error.to_string())?;
-    match ignored_key(value, &known) {
+    let round_tripped = serde_json::to_value(&parsed).map_err(|error| error.to_string())?;
+    match ignored_key(value, &round_tripped) {
         Some(key) => Err(format!("unknown field `{key}`")),
         None => Ok(parsed),
     }
 }
 
-/// Returns the path of the first key in `stated` that `known` lacks.
-fn ignored_key(stated: &Value, known: &Value) -> Option<String> {
-    for (key, value) in stated.as_object()? {
-        match known.get(key) {
-            Some(known_value) => {
-                if let Some(inner) = ignored_key(value, known_value) {
+/// Returns the path of the first key in `input` that `round_tripped` lacks.
+fn ignored_key(input: &Value, round_tripped: &Value) -> Option<String> {
+    for (key, value) in input.as_object()? {
+        match round_tripped.get(key) {
+            Some(kept_value) => {
+                if let Some(inner) = ignored_key(value, kept_value) {
                     return Some(format!("{key}.{inner}"));
                 }
             }
@@ -285,8 +288,8 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// Turns the numbers and switches in [`TEXT_FIELDS`] into texts.
-fn restore_texts(value: &mut Value) {
+/// Converts the numbers and booleans in [`TEXT_FIELDS`] to strings, at any depth.
+fn stringify_text_fields(value: &mut Value) {
     let Value::Object(fields) = value else { return };
 
     for (key, field) in fields {
@@ -297,16 +300,16 @@ fn restore_texts(value: &mut Value) {
 
         if TEXT_FIELDS.contains(&key.as_str()) {
             match field {
-                Value::Array(items) => items.iter_mut().for_each(restore_text),
-                Value::Object(entries) => entries.values_mut().for_each(restore_text),
+                Value::Array(items) => items.iter_mut().for_each(stringify_scalar),
+                Value::Object(entries) => entries.values_mut().for_each(stringify_scalar),
                 _ => {}
             }
         }
-        restore_texts(field);
+        stringify_text_fields(field);
     }
 }
 
-fn restore_text(entry: &mut Value) {
+fn stringify_scalar(entry: &mut Value) {
     if entry.is_number() || entry.is_boolean() {
         *entry = Value::String(entry.to_string());
     }

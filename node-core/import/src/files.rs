@@ -14,16 +14,16 @@ use std::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Maximum size of a file that is read, in bytes. Large compose files have 50 kB; an export
-/// contains the files of programs, and has to fit into one request.
+/// Maximum size of a file, in bytes. Even large compose files have only 50 kB, but an exported
+/// cluster also embeds its programs' files. The whole file still has to fit into one request.
 const MAX_FILE_LEN: u64 = 2 << 20;
 
-/// Use of the disk for files that are not supplied.
+/// Whether files that the caller has not supplied are read from the disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DiskAccess {
     #[default]
     Read,
-    /// The paths are those of another computer.
+    /// Treat them as missing, because the paths refer to another computer.
     None,
 }
 
@@ -33,7 +33,7 @@ pub enum DiskAccess {
 pub enum FileRole {
     /// YAML, which is shown.
     Compose,
-    /// Environment file, whose names are shown.
+    /// Environment file. Its variables' names are shown, but their values may be hidden.
     Variables,
     /// File that is never shown.
     Secret,
@@ -73,7 +73,8 @@ impl<'a> FileReader<'a> {
 
     /// Reads a file that must exist.
     pub(crate) fn read(&self, path: &Path, kind: FileRole) -> Result<String, String> {
-        self.read_if_present(path, kind)?.ok_or_else(|| self.fail(path, "there is no such file"))
+        self.read_if_present(path, kind)?
+            .ok_or_else(|| self.record_failure(path, "there is no such file"))
     }
 
     /// Reads a file; `None` if it does not exist.
@@ -85,9 +86,8 @@ impl<'a> FileReader<'a> {
         let text = match (self.supplied.get(path), self.disk) {
             (Some(text), _) => text.clone(),
             (None, DiskAccess::None) => None,
-            (None, DiskAccess::Read) => {
-                read_from_disk(path).map_err(|error| self.fail(path, &error.to_string()))?
-            }
+            (None, DiskAccess::Read) => read_from_disk(path)
+                .map_err(|error| self.record_failure(path, &error.to_string()))?,
         };
 
         // Collecting the components normalizes the path, so that `a/./b` is recorded as `a/b`.
@@ -131,7 +131,7 @@ impl<'a> FileReader<'a> {
     }
 
     /// Records `path` as unreadable, and returns the error message.
-    fn fail(&self, path: &Path, reason: &str) -> String {
+    fn record_failure(&self, path: &Path, reason: &str) -> String {
         self.unreadable.replace(Some(path.components().collect()));
         format!("cannot read {}: {reason}", path.display())
     }

@@ -40,7 +40,7 @@ pub struct ImportPlan {
     pub notes: ImportNotes,
 }
 
-/// Agents and schedules of a cluster that belong to a file, which may change and remove them.
+/// The agents and schedules that belong to a file. Applying the file may change or remove them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum ImportScope {
@@ -58,7 +58,7 @@ pub struct ImportedAgent {
     /// Name in the file.
     pub service: String,
     pub spec: AgentSpec,
-    /// Name of the preferred computer; `None` leaves the present choice.
+    /// Name of the preferred computer; `None` keeps the current preference.
     pub on: Option<String>,
     /// `true` if the agent must not run.
     pub is_stopped: bool,
@@ -66,7 +66,7 @@ pub struct ImportedAgent {
     pub after: Vec<Name>,
     /// `true` if the following agents start only after this agent has exited successfully.
     pub ends_first: bool,
-    /// Keys of the file that the specification contains.
+    /// Keys in the file that were carried over into the specification.
     pub taken_over: BTreeSet<String>,
     /// Access that the agent gets with the user's consent to the plan.
     pub access: Vec<ImportAccess>,
@@ -78,11 +78,11 @@ pub struct ImportedAgent {
     /// Mounts of a stack; empty until a node has classified them.
     #[serde(default)]
     pub mounts: Vec<PlannedMount>,
-    /// Compose text of a stack, which the import stores.
+    /// A stack's compose and environment files, which the import stores in the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub sources: Option<StackSources>,
-    /// Project of Compose that the stack takes over.
+    /// The existing Compose project that the stack takes over, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub adoption: Option<Adoption>,
@@ -100,16 +100,16 @@ pub struct PlannedMount {
     pub bytes: Option<u64>,
     /// Number of files; `None` if the plan has not counted them.
     pub files: Option<u64>,
-    /// Bytes that the files and one snapshot take on each computer; `None` without a snapshot of
-    /// its own, or without a size.
+    /// Bytes that the files and one snapshot take on each computer; `None` if the mount gets no
+    /// snapshots of its own, or was not measured.
     pub needed_bytes: Option<u64>,
-    /// Classes that a person can ask for, including the present one.
+    /// Classes that the user can choose, including the current one.
     pub choices: Vec<MountClass>,
     /// Sentence on why the plan cannot be applied.
     pub obstacle: Option<String>,
 }
 
-/// Variable of a file as a secret.
+/// A value from the imported file that will be stored as a secret.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ImportedSecret {
     /// Name, with the agent's name as its scope.
@@ -121,7 +121,7 @@ pub struct ImportedSecret {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum ImportAccess {
-    /// All files of the node's user: the agent is a program, and no container.
+    /// All files of the user who runs Covey, because the agent runs outside a container.
     UserFiles,
     /// File or folder of the computer.
     Path { path: String, is_writable: bool },
@@ -176,7 +176,7 @@ pub enum ImportNoteKind {
     NotTakenOver,
 }
 
-/// Remedy of a note as data, for which the panel offers a control.
+/// The missing thing that a note is about, so that the panel can offer a control to supply it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum ImportNeed {
@@ -217,7 +217,7 @@ impl ImportedAgent {
         }
     }
 
-    /// Returns the stack with its compose text.
+    /// Attaches a stack's compose files, and records the main file's path in the specification.
     pub(crate) fn with_sources(mut self, sources: Option<StackSources>) -> Self {
         self.spec.set_document(sources.as_ref().map(|sources| ProjectDocument {
             file: Some(sources.file.display().to_string()),
@@ -286,6 +286,7 @@ impl ImportPlan {
             agents.push(unsorted.remove(next));
         }
 
+        // Warn about files that get no snapshots. Where mounts have classes, those show it already.
         for agent in agents.iter().filter(|agent| !agent.has_mount_classes()) {
             if let Some(places) = UnprotectedPlace::list(&agent.spec.unprotected_places()) {
                 let note = format!(
@@ -298,7 +299,8 @@ impl ImportPlan {
         Ok(Self { agents, schedules: Vec::new(), scope: ImportScope::Listed, notes })
     }
 
-    /// Returns the plan with its scope, and marks the agents that belong to a file.
+    /// Sets the plan's scope. If that is a file, records it in each agent's metadata, so that the
+    /// next import of the file recognizes its agents. Fails if two agents have the same name.
     pub(crate) fn within(mut self, scope: ImportScope) -> Result<Self, String> {
         let mut names = BTreeSet::new();
         for ImportedAgent { spec, .. } in &mut self.agents {
@@ -349,7 +351,7 @@ impl ImportPlan {
         folders
     }
 
-    /// Returns the plan without the values of its secrets and without its text, for output.
+    /// Returns a copy that is safe to print: without secret values and without the compose files.
     #[must_use]
     pub fn without_secrets(&self) -> Self {
         let mut plan = self.clone();
@@ -362,14 +364,15 @@ impl ImportPlan {
 }
 
 impl ImportNotes {
-    /// Removes the note that the missing `folder` is created, so that it stays missing.
+    /// Removes the note about the missing `folder`. Folders are created from these notes, so the
+    /// import will then not create it.
     pub fn remove_folder(&mut self, folder: &str) {
         self.0.retain(
             |note| !matches!(&note.need, Some(ImportNeed::Folder { path }) if path == folder),
         );
     }
 
-    /// Removes the request to create the missing `file`, whose contents a snapshot has.
+    /// Removes the note that asks the user to create `file`, for when a snapshot will restore it.
     pub fn remove_file(&mut self, file: &str) {
         self.0.retain(|note| note.text.strip_prefix("create the file ") != Some(file));
     }
@@ -394,7 +397,7 @@ impl ImportNotes {
     pub(crate) fn add_unset(&mut self, names: impl Iterator<Item = impl AsRef<str>>) {
         for name in names {
             let name = name.as_ref();
-            let text = format!("the variable {name} is not set, and stands for an empty text");
+            let text = format!("the variable {name} is not set, so Covey uses an empty value");
             let need = ImportNeed::Variable { name: name.to_owned() };
             self.add_need(ImportNoteKind::ToDo, None, text, need);
         }
@@ -438,5 +441,5 @@ pub(crate) fn agent_name(prefix: Option<&Name>, service: &str) -> Result<Name, S
         Some(prefix) => format!("{prefix}-{own_name}"),
         None => own_name.to_owned(),
     };
-    Name::new(&name).map_err(|error| format!("{service}: no name for an agent: {error}"))
+    Name::new(&name).map_err(|error| format!("{service}: not a valid agent name: {error}"))
 }

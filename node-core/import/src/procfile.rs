@@ -28,9 +28,13 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
         return Err("a Procfile has no profiles; leave out `--with-profile`".to_owned());
     }
 
-    let mut variables = Variables::new(source.options.environment.clone(), "")?;
+    // `.env` is read in a second step, because the agents get only its variables, and not the
+    // user's whole environment.
+    let no_dot_env = "";
+    let no_earlier_files = BTreeMap::new();
+    let mut variables = Variables::new(source.options.environment.clone(), no_dot_env)?;
     let env = variables
-        .read_file(&source.dot_env, &[].into())
+        .read_file(&source.dot_env, &no_earlier_files)
         .map_err(|error| format!(".env: {error}"))?
         .into_iter()
         .collect::<BTreeMap<String, String>>();
@@ -59,6 +63,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
             notes.add(ImportNoteKind::Changed, Some(name), note.to_owned());
         }
 
+        // Every variable from `.env` counts as a credential, whatever its name.
         let sources = env.keys().map(|variable| (variable.clone(), ".env".to_owned())).collect();
         let spec = process_spec(source, name, command, &folder, env)?;
         spec.check().map_err(|error| format!("line {number}: {error}"))?;
@@ -101,7 +106,7 @@ fn process_spec(
 
     match name {
         WEB => {
-            spec.ports.push(Port { number: stated_port(command), ..Port::default() });
+            spec.ports.push(Port { number: port_in_command(command), ..Port::default() });
             spec.limits.start_ms = SERVER_START_MS;
         }
         RELEASE => spec.restart.policy = RestartPolicy::Transient,
@@ -112,7 +117,7 @@ fn process_spec(
 }
 
 /// Returns the port that a command sets for itself, as in `[env] PORT=3000 puma`.
-fn stated_port(command: &str) -> Option<u16> {
+fn port_in_command(command: &str) -> Option<u16> {
     command
         .split_whitespace()
         .skip_while(|word| *word == "env")
@@ -128,6 +133,6 @@ mod tests {
     fn command_may_set_its_own_port() {
         let commands = [" env A=1 PORT=3000 puma", "PORT=4000 node", "PORT=$PORT x", "echo PORT=1"];
 
-        assert_eq!(commands.map(stated_port), [Some(3000), Some(4000), None, None]);
+        assert_eq!(commands.map(port_in_command), [Some(3000), Some(4000), None, None]);
     }
 }

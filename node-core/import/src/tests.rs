@@ -56,6 +56,15 @@ fn references_follow_the_rules_of_compose() {
 }
 
 #[test]
+fn deeply_nested_references_are_refused() {
+    let nested = |depth| format!("{}x{}", "${A:-".repeat(depth), "}".repeat(depth));
+    let mut variables = Variables::default();
+
+    assert!(variables.expand(&nested(65)).is_err());
+    assert_eq!(variables.expand(&nested(64)).as_deref(), Ok("x"));
+}
+
+#[test]
 fn environment_files_are_read_as_compose_reads_them() {
     let file = "\u{feff}A=1\r\nB: 2\nC='it\\'s\\n'\nD=0\nD=3\nE=$D # c\nF=\"a\" G=b\nH=x#y\n";
 

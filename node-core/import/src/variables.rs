@@ -19,15 +19,19 @@ pub(crate) struct Variables {
     used: BTreeSet<(String, String)>,
     /// Names whose values were looked up, by a reference or otherwise.
     read: RefCell<BTreeSet<String>>,
+    /// Current nesting of references, as in `${A:-${B}}`.
+    depth: usize,
 }
 
 impl Variables {
     /// Maximum length of an expanded value in bytes, which is Linux's limit for a variable. Without
     /// a limit, a few lines that each double the previous one would fill the memory.
     const MAX_LEN: usize = 128 << 10;
+    /// Maximum nesting of references, each level of which takes room on the stack.
+    const MAX_DEPTH: usize = 64;
 
-    /// Combines the variables of the environment with those of the file `.env`; the environment
-    /// takes precedence.
+    /// Combines `environment` with the variables in `file`, which is the text of `.env`. The
+    /// environment takes precedence.
     pub(crate) fn new(environment: BTreeMap<String, String>, file: &str) -> Result<Self, String> {
         let mut variables = Self { values: environment, ..Self::default() };
         variables.read_lines(file, &BTreeMap::new())?;
@@ -104,7 +108,7 @@ impl Variables {
                     return Err(format!("{text:?} has a `${{` without its `}}`"));
                 };
                 let (reference, after) = inner.split_at(end);
-                out.push_str(&self.value(reference)?);
+                out.push_str(&self.expand_reference(reference)?);
                 rest = after.strip_prefix('}').unwrap_or(after);
             } else {
                 // A `$` without a name stands for itself, as at the end of a regular expression.
@@ -112,7 +116,7 @@ impl Variables {
                 if name.is_empty() {
                     out.push('$');
                 } else {
-                    out.push_str(&self.value(name)?);
+                    out.push_str(&self.expand_reference(name)?);
                 }
                 rest = after;
             }
@@ -127,10 +131,10 @@ impl Variables {
     }
 
     /// Returns the value of a reference: a name, with or without an operator.
-    fn value(&mut self, reference: &str) -> Result<String, String> {
+    fn expand_reference(&mut self, reference: &str) -> Result<String, String> {
         let (name, operation) = split_name(reference);
         if name.is_empty() {
-            return Err(format!("`${{{reference}}}` names no variable; write `$$` for a `$`"));
+            return Err(format!("`${{{reference}}}` is not a variable name; write `$$` for a `$`"));
         }
 
         let value = self.get(name).map(str::to_owned);
@@ -158,10 +162,22 @@ impl Variables {
                 Err(format!("the variable {name} is required: {operand}"))
             }
             // The operand is the default of an unset variable, or the replacement of a set one.
-            (Some('-'), None) | (Some('+'), Some(_)) => self.expand(operand),
+            (Some('-'), None) | (Some('+'), Some(_)) => self.expand_operand(operand),
             (Some('+'), None) => Ok(String::new()),
             (Some(_), _) => Err(format!("`${{{reference}}}` has an unknown operator")),
         }
+    }
+
+    /// Replaces the references within another reference.
+    fn expand_operand(&mut self, operand: &str) -> Result<String, String> {
+        if self.depth == Self::MAX_DEPTH {
+            return Err(format!("variables are nested more than {} times", Self::MAX_DEPTH));
+        }
+
+        self.depth += 1;
+        let expanded = self.expand(operand);
+        self.depth -= 1;
+        expanded
     }
 
     /// Reads lines of `NAME=value` or `NAME: value`; a line with only a name takes the existing
@@ -172,8 +188,9 @@ impl Variables {
         earlier: &BTreeMap<String, String>,
     ) -> Result<Vec<(String, String)>, String> {
         // In references, the variables that are set already take precedence over any file.
-        let given: BTreeSet<String> = self.values.keys().cloned().collect();
-        self.values.extend(earlier.clone().into_iter().filter(|(name, _)| !given.contains(name)));
+        let already_set: BTreeSet<String> = self.values.keys().cloned().collect();
+        self.values
+            .extend(earlier.clone().into_iter().filter(|(name, _)| !already_set.contains(name)));
 
         let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         let mut pairs = Vec::new();
@@ -191,7 +208,7 @@ impl Variables {
                 let (_, value) = rest.split_once(['=', ':']).unwrap_or_default();
                 let (value, after) =
                     self.read_value(value).map_err(|error| format!("{name}: {error}"))?;
-                if !given.contains(name) {
+                if !already_set.contains(name) {
                     self.values.insert(name.to_owned(), value.clone());
                 }
                 pairs.push((name.to_owned(), value));
@@ -212,7 +229,7 @@ impl Variables {
     /// Parses the value at the start of `text`, and returns it with the rest. A quoted value may
     /// span several lines. References are expanded, except within single quotes.
     fn read_value<'t>(&mut self, text: &'t str) -> Result<(String, &'t str), String> {
-        const UNCLOSED_QUOTE: &str = "the value has a quote at its beginning alone";
+        const UNCLOSED_QUOTE: &str = "the value has no closing quote";
 
         let text = text.trim_start_matches([' ', '\t']);
         if let Some(inner) = text.strip_prefix('\'') {

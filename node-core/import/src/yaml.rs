@@ -14,7 +14,7 @@ const MAX_DEPTH: usize = 64;
 /// Maximum size of all values that aliases repeat, in bytes: enough for 100 services that share 200
 /// values each. Aliases of aliases multiply, so a few lines could stand for gigabytes.
 const MAX_REPEATED_BYTES: usize = 2 << 20;
-/// Size of a value without its text, in bytes; about that of a JSON value with its key.
+/// Bytes counted for each repeated value besides its text: roughly a JSON value with its key.
 const VALUE_BYTES: usize = 64;
 
 /// Value of a YAML document. Scalars keep their text, since the reader of a field knows its type.
@@ -29,8 +29,8 @@ pub enum Yaml {
     List(Rc<[Self]>),
     /// Keys and values, in the order of the file.
     Map(Rc<[(String, Self)]>),
-    /// Value with the tag `!override` of Compose, which replaces that of an earlier file. The tag
-    /// `!reset` overrides with [`Self::Null`].
+    /// A value with Compose's tag `!override`. It replaces an earlier file's value instead of being
+    /// merged with it. The tag `!reset` is represented as an override with [`Self::Null`].
     Override(Rc<Self>),
 }
 
@@ -103,10 +103,12 @@ impl Yaml {
                 | Event::MappingStart(..)
                 | Event::MappingEnd => {
                     if root.is_some() {
-                        let text = "a second document begins; import each from a file of its own";
+                        let text = "the file has a second YAML document; put each document in its \
+                            own file";
                         return Err(format!("line {line}: {text}"));
                     }
-                    root = Some(reader.value(event, line, 0)?);
+                    let depth = 0;
+                    root = Some(reader.value(event, line, depth)?);
                 }
             }
         }
@@ -165,6 +167,7 @@ impl Yaml {
 fn indent_closing_brackets(text: &str) -> String {
     /// Repairs are limited, because each of them parses the text again.
     const MAX_REPAIRS: usize = 64;
+    /// Spaces added by a repair; generous, so that we needn't find the key's indentation.
     const INDENT: usize = 32;
 
     let candidates = text.lines().filter(|line| starts_with_closing_bracket(line)).count();
@@ -191,9 +194,9 @@ fn starts_with_closing_bracket(line: &str) -> bool {
     line.trim_start().starts_with([']', '}'])
 }
 
-/// Returns the text that Compose makes of a number or a switch without quotes: `022` is `18`,
+/// Normalizes an unquoted number or boolean as Compose does: `022` is `18`,
 /// `1.50` is `1.5`, and `True` is `true`. Returns `None` for any other text.
-fn typed_text(text: &str) -> Option<String> {
+fn normalize_literal(text: &str) -> Option<String> {
     if matches!(text, "True" | "TRUE" | "False" | "FALSE") {
         return Some(text.to_ascii_lowercase());
     }
@@ -256,11 +259,12 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
 
         let (anchor, tag, value) = match event {
             Event::Alias(anchor) => {
-                // An anchor is recorded only once its value is complete.
+                // An anchor is recorded only once its value is complete. So if it is missing, the
+                // alias is inside the very value that it refers to.
                 let Some(value) = self.anchors.get(&anchor).cloned() else {
                     return Err(format!("line {line}: a value contains itself"));
                 };
-                self.count_repeated(&value, line, depth)?;
+                self.check_alias_limits(&value, line, depth)?;
                 return Ok(value);
             }
             Event::Scalar(text, style, anchor, tag) => {
@@ -302,13 +306,13 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             return Ok(Yaml::Quoted((self.expand)(text)?));
         }
 
-        let typed = match self.dialect {
-            Dialect::Compose => typed_text(text),
+        let normalized = match self.dialect {
+            Dialect::Compose => normalize_literal(text),
             Dialect::Plain => None,
         };
-        let expanded = (self.expand)(typed.as_deref().unwrap_or(text))?;
+        let expanded = (self.expand)(normalized.as_deref().unwrap_or(text))?;
 
-        // The original text decides, so that an empty variable does not turn into null.
+        // Match on the text before expansion, so that an empty `${VARIABLE}` does not become null.
         match text {
             "" | "~" | "null" | "Null" | "NULL" => Ok(Yaml::Null),
             _ => Ok(Yaml::Scalar(expanded)),
@@ -316,7 +320,12 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
     }
 
     /// Checks the value of an alias against the limits of depth and size.
-    fn count_repeated(&mut self, value: &Yaml, line: usize, depth: usize) -> Result<(), String> {
+    fn check_alias_limits(
+        &mut self,
+        value: &Yaml,
+        line: usize,
+        depth: usize,
+    ) -> Result<(), String> {
         check_depth(depth, line)?;
         self.repeated_bytes += VALUE_BYTES + value.text().map_or(0, str::len);
         if self.repeated_bytes > MAX_REPEATED_BYTES {
@@ -325,16 +334,16 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
 
         match value {
             Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => {}
-            Yaml::Override(value) => self.count_repeated(value, line, depth + 1)?,
+            Yaml::Override(value) => self.check_alias_limits(value, line, depth + 1)?,
             Yaml::List(items) => {
                 for item in items.iter() {
-                    self.count_repeated(item, line, depth + 1)?;
+                    self.check_alias_limits(item, line, depth + 1)?;
                 }
             }
             Yaml::Map(pairs) => {
                 for (key, item) in pairs.iter() {
                     self.repeated_bytes += key.len();
-                    self.count_repeated(item, line, depth + 1)?;
+                    self.check_alias_limits(item, line, depth + 1)?;
                 }
             }
         }
@@ -372,7 +381,7 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             if key == "<<" {
                 merge_sources.extend_from_slice(value.items());
             } else if pairs.iter().any(|(name, _)| *name == key) {
-                return Err(format!("line {line}: the key {key} stands here a second time"));
+                return Err(format!("line {line}: the key {key} appears twice"));
             } else {
                 pairs.push((key.into_owned(), value));
             }

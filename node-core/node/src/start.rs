@@ -73,10 +73,11 @@ struct Foundation {
 ///
 /// See [`StartError`].
 pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> {
+    // Raise the limit on open files.
     descriptors::raise();
 
     // The data folder holds the identity of the node and the state of its last run.
-    let lock = driver::open_folder(&options)?;
+    let folder_lock = driver::open_folder(&options)?;
     join_key::apply(&mut options);
     let key = identity::load_or_create(&options.path(IDENTITY))?;
     let id = NodeId(key.verifying_key().to_bytes());
@@ -85,6 +86,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
 
     let guard_program = find_guard_program(&options)?;
     let (net, from_net, fabric) = covey_net::start(net_config(&options, key.to_bytes(), &stored))?;
+    // The incarnation numbers the starts of this node, so that peers can tell its runs apart.
     let incarnation = store.next_incarnation(clock::wall()).await?;
 
     // The components hold only a weak sender, so the queue closes with the last `NodeHandle`.
@@ -100,22 +102,24 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let consensus = start_consensus(&options, id, transport)?;
 
     let settings = load_settings(&options, id)?;
-    let guard = Guard::new(id, Rules::from(&*settings.values()), Arc::new(consensus.clone()));
+    let call_limiter =
+        Guard::new(id, Rules::from(&*settings.values()), Arc::new(consensus.clone()));
     let content = open_content(&options, &settings, &net)?;
 
-    let agent_api = Arc::new(AgentApi::new(guard.clone(), content.clone()));
+    // The host runs the agents of this node, and `rpc` carries calls to agents on any node.
+    let agent_api = Arc::new(AgentApi::new(call_limiter.clone(), content.clone()));
     let (host, from_host) =
         Host::start(host_config(&options, id, &content, guard_program, Arc::clone(&agent_api)));
 
     let (route_sender, route_requests) = mpsc::channel(QUEUE_CAPACITY);
     let agents = HostedAgents { host: host.clone(), requests: requests.clone() };
-    let rpc = Rpc::new(id, key.clone(), agents, net.clone(), routes, route_sender, guard);
+    let rpc = Rpc::new(id, key.clone(), agents, net.clone(), routes, route_sender, call_limiter);
 
     // The state machine is restored from the database and from what the host finds on this machine.
     let (sampler, machine) = Sampler::new()?;
     let machine = Machine { battery: !options.is_local() && power::has_battery(), ..machine };
     let cpus = machine.cpus;
-    let commands = driver::profile_commands(&options, stored.profile.as_ref());
+    let startup_commands = driver::profile_commands(&options, stored.profile.as_ref());
     let events = stored.events.clone();
     let running_stacks = host.running_stacks().await;
     let stored = StoredState { catalogs: host.catalogs(), running_stacks, ..stored };
@@ -123,6 +127,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
         driver::restore_node(&options, stored, key, incarnation, machine, &settings.values())?;
     let views = ViewPublisher::new(&node, &events, consensus.clone());
 
+    // Features report to the event loop through `inputs`; the loop reads them from `results`.
     let (inputs, results) = mpsc::channel(QUEUE_CAPACITY);
     let base = Base {
         id,
@@ -166,7 +171,7 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     agent_api.open(&handle);
     discard_join_key_after_use(&base, &options, &handle);
 
-    let inputs = DriverInputs {
+    let driver_inputs = DriverInputs {
         net: from_net,
         store: from_store,
         host: from_host,
@@ -175,9 +180,9 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
         results,
     };
     Driver::new(&base, node, clock, parts, views, lobby).spawn(
-        inputs,
-        commands,
-        lock,
+        driver_inputs,
+        startup_commands,
+        folder_lock,
         stopped_sender,
     );
 
@@ -224,6 +229,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     );
     let https =
         https::start(&base, rpc.clone(), options.path("https"), options.path("devices.json"));
+    // A local node listens only on loopback, so it does not serve other devices.
     if !options.is_local() {
         https.listen(&base, gateway.with_own_connections());
     }
@@ -290,7 +296,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     })
 }
 
-/// Discards the configured join key once this node is in the cluster of the key.
+/// Discards the configured join key (an invite to a cluster) once this node has joined.
 fn discard_join_key_after_use(base: &Base, options: &StartOptions, node: &NodeHandle) {
     let Some(key) = options.join_key.as_ref().map(|link| link.key) else { return };
 
@@ -357,7 +363,7 @@ fn load_settings(options: &StartOptions, id: NodeId) -> Result<NodeSettings, Sta
     Ok(NodeSettings::new(id, options.cluster_defaults(), file, stored))
 }
 
-/// Opens the store for unopened sealed bids of this node's user.
+/// Opens the store for the sealed auction bids that this node's user has not revealed yet.
 fn open_sealed_bid_store(options: &StartOptions) -> Result<SealedBidStore, StartError> {
     let path = options.path("market");
     SealedBidStore::open(path.clone()).map_err(|source| StartError::Folder { path, source })
@@ -376,6 +382,7 @@ fn open_content(
     Ok(Content::new(store, net.clone()))
 }
 
+/// Finds the helper executable through which the host starts the programs of agents.
 fn find_guard_program(options: &StartOptions) -> Result<GuardProgram, StartError> {
     match &options.guard {
         Some(path) => Ok(GuardProgram::at(path.clone())),

@@ -4,6 +4,9 @@
 //! the results from [`HostEvent`]s. One run of an agent is an *instance*, identified by the agent's
 //! name and an epoch. Each instance has a task that follows it from its start to its exit. This
 //! file has that life cycle and the delivery of calls; the submodules add the other methods.
+//!
+//! Some agents can export their in-memory state, so that it moves with them to another node. This
+//! is a *hand-off*, and only instances of such agents have a `handoff`.
 
 mod data;
 mod exec;
@@ -111,11 +114,13 @@ impl Host {
     /// Starts an instance of an agent. Emits [`HostEvent::Started`], and finally
     /// [`HostEvent::Exited`]. Does nothing if the instance is already here.
     pub fn start_agent(&self, spec: Arc<AgentSpec>, epoch: Epoch) {
-        self.start_instance(spec, epoch, None);
+        let fencing_token = None;
+        self.start_instance(spec, epoch, fencing_token);
     }
 
-    /// Starts an instance of an exclusive agent under a fencing token. Its program is killed at the
-    /// end of the lease that [`Self::extend_lease`] set last, even while this process is suspended.
+    /// Starts an instance of an exclusive agent, which must never run twice in the cluster. `token`
+    /// is the fencing token of its lease. The program is killed when the lease runs out (see
+    /// [`Self::extend_lease`]), even if this process is suspended at that time.
     pub fn start_exclusive(&self, spec: Arc<AgentSpec>, epoch: Epoch, token: u64) {
         self.start_instance(spec, epoch, Some(token));
     }
@@ -134,8 +139,8 @@ impl Host {
 
     /// Returns the bridge networks on whose gateways the node must listen for its containers.
     ///
-    /// There is none before the first container starts, and if containers reach the node
-    /// through loopback.
+    /// The list is empty before the first container starts, and stays empty if containers reach the
+    /// node through loopback.
     #[must_use]
     pub fn container_networks(&self) -> watch::Receiver<ContainerNetworks> {
         self.inner.container_networks.subscribe()
@@ -216,7 +221,8 @@ impl Host {
         }
     }
 
-    /// Asks an instance to merge the state of a duplicate that lost the agent's name to it.
+    /// Asks an instance to merge in the state of a duplicate. After a network partition an agent
+    /// may have run twice, and only one of the two instances continues.
     ///
     /// The merge happens between two calls. An instance that cannot merge the state continues
     /// unchanged.
@@ -226,7 +232,8 @@ impl Host {
         }
     }
 
-    /// Returns the current state of an agent that exports one; `None` for other agents.
+    /// Returns the current state of an agent, or the reason why exporting it failed. Returns `None`
+    /// if the agent is not here, or does not export its state.
     pub async fn state(&self, name: &Name) -> Option<Result<AgentState, String>> {
         let agent = self.table.latest(name).filter(|agent| agent.instance.handoff.is_some())?;
         Some(agent.snapshot().await)
@@ -277,6 +284,7 @@ impl Host {
         // The grace period leaves enough time to kill a program before the deadline.
         let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(KILL_TIMEOUT);
         for agent in self.table.all() {
+            // Detaching first makes a stack leave its containers running.
             agent.instance.detach();
             agent.instance.stop(grace);
         }
@@ -320,6 +328,8 @@ impl Host {
             return Err(LocalCallError::NotJson);
         }
 
+        // If this data later conflicts with another copy, having served clients counts in its
+        // favour.
         if let Some(folder) = &agent.folder {
             folder.mark_served();
         }
@@ -328,8 +338,8 @@ impl Host {
         let metered_method =
             if call.expects_response { Some(Arc::clone(&call.method)) } else { None };
 
-        // An agent with hand-offs may be suspended between the admission and the delivery. The call
-        // then waits for admission again.
+        // `admit` waits while the agent is suspended for a hand-off. It may be suspended again
+        // before we deliver the call, in which case we go back to waiting.
         let delivery = loop {
             if agent.instance.is_stopping() {
                 return Err(LocalCallError::Stopping);
@@ -346,6 +356,7 @@ impl Host {
             DeliveryState::Sleeping(slot) if call.expects_response => {
                 builtin::sleep(&agent.instance, slot, &call).await
             }
+            // The agent's mailbox had no free slot.
             DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
             // The caller expects no response, so the sleep continues in the background.
             DeliveryState::Sleeping(slot) => {
@@ -453,7 +464,7 @@ impl Host {
         Some(client_end)
     }
 
-    /// Returns the latest list of models of an API at a URL, as the API sent it; see
+    /// Returns the latest list of language models that a hosted API has sent, unchanged; see
     /// [`Self::connect_api`].
     #[must_use]
     pub fn models_of_api(&self, name: &Name, epoch: Epoch) -> Option<Bytes> {
@@ -461,7 +472,7 @@ impl Host {
         agent.api().map(|api| api.models())
     }
 
-    /// Returns `true` for an API at a URL of this computer.
+    /// Whether the agent is a hosted API whose URL points to this computer.
     #[must_use]
     pub fn is_api_on_loopback(&self, name: &Name, epoch: Epoch) -> bool {
         let Some(agent) = self.active_agent(name, epoch) else { return false };
@@ -526,10 +537,12 @@ impl Host {
             None
         };
 
-        let mut start_event = StartedEvents::new(&self.inner.events, &name, epoch);
+        // Run the instance until it exits. `handling` says whether it ended in the middle of a
+        // call, and `tail` holds its last lines of output.
+        let mut start_event = StartNotifier::new(&self.inner.events, &name, epoch);
         let exit = match &agent.runtime {
             InstanceRuntime::Builtin(builtin) => {
-                start_event.emit_if_ready(&agent.instance);
+                start_event.report_ready(&agent.instance);
                 let reason = builtin.run_to_end(&mut orders, || self.inner.logs.open(&name)).await;
                 let handling = matches!(reason, ExitReason::OverTime { .. });
                 AgentExit { reason, tail: Vec::new(), handling }
@@ -548,10 +561,11 @@ impl Host {
                     spec: &spec,
                     mailbox,
                     log: &log,
+                    // The secrets are looked up later, during the start.
                     secrets: &[],
                 };
 
-                let on_started = || start_event.emit_if_ready(&agent.instance);
+                let on_started = || start_event.report_ready(&agent.instance);
                 let (reason, handling) = match early_exit {
                     Some(reason) => (reason, mailbox.fail_pending_calls()),
                     None => {
@@ -563,7 +577,7 @@ impl Host {
             }
             InstanceRuntime::Endpoint(server) => {
                 let log = self.inner.logs.open(&name);
-                let on_started = || start_event.emit_if_ready(&agent.instance);
+                let on_started = || start_event.report_ready(&agent.instance);
                 let reason =
                     launch::follow_endpoint(&agent, server, &mut orders, &log, on_started).await;
                 AgentExit { reason, tail: Vec::new(), handling: false }
@@ -656,7 +670,7 @@ fn refuse_message() -> DeliveryState {
 
 /// Emits [`HostEvent::Started`] without waiting for the driver, which may itself wait for the end
 /// of this instance.
-struct StartedEvents<'a> {
+struct StartNotifier<'a> {
     events: &'a mpsc::Sender<HostEvent>,
     /// The event, until it is emitted.
     event: Option<HostEvent>,
@@ -664,7 +678,7 @@ struct StartedEvents<'a> {
     sending: Option<Task>,
 }
 
-impl<'a> StartedEvents<'a> {
+impl<'a> StartNotifier<'a> {
     fn new(events: &'a mpsc::Sender<HostEvent>, name: &Name, epoch: Epoch) -> Self {
         let event = HostEvent::Started { name: name.clone(), epoch };
         Self { events, event: Some(event), sending: None }
@@ -672,7 +686,7 @@ impl<'a> StartedEvents<'a> {
 
     /// Emits the event. For an agent with hand-offs, only marks the instance as ready; the hand-off
     /// task emits the event once the state is restored.
-    fn emit_if_ready(&mut self, instance: &Instance) {
+    fn report_ready(&mut self, instance: &Instance) {
         match &instance.handoff {
             Some(handoff) => handoff.mark_ready(),
             None => self.emit(),

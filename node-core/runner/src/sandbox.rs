@@ -1,9 +1,9 @@
 //! Sandbox of a confined program, which the [guard](crate::process_guard) enters before it executes
 //! the program.
 //!
-//! The node describes the sandbox in the environment of the guard. The variables of the program
-//! travel there under a prefix, because a variable such as `LD_PRELOAD` would otherwise run code in
-//! the guard before the sandbox exists.
+//! The node describes the sandbox in the guard's environment variables. The program's own variables
+//! are passed there too, but renamed with a prefix, which the guard removes for the program.
+//! Otherwise a variable such as `LD_PRELOAD` would run code in the guard before the sandbox exists.
 
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
 mod linux;
@@ -35,7 +35,7 @@ mod unix {
     const READ: &str = "COVEY_SANDBOX_READ_";
     /// Prefix of the numbered variables with the paths for writing.
     const WRITE: &str = "COVEY_SANDBOX_WRITE_";
-    /// Prefix of the variables of the program.
+    /// Prefix that is added to the program's own variables.
     const VARIABLE: &str = "COVEY_SANDBOX_VARIABLE_";
 
     /// Paths that a confined program may use: absolute, and without symbolic links.
@@ -47,7 +47,8 @@ mod unix {
     }
 
     impl Sandbox {
-        /// Passes the sandbox to the command of a guard, whose environment must be complete.
+        /// Adds the sandbox to the command that starts the guard. All of the program's variables
+        /// must already be set on the command, because they are renamed here.
         pub(crate) fn pass_to(&self, guard: &mut Command) {
             let mut variables = Vec::new();
             for (name, value) in guard.get_envs() {
@@ -70,13 +71,13 @@ mod unix {
         /// Confines this process if the node has passed a sandbox, and gives `program` its
         /// variables. After an error the program must not be executed.
         pub(crate) fn enter_if_passed(program: &mut Command) -> io::Result<()> {
-            let sandbox = Self { read: paths_after(READ), write: paths_after(WRITE) };
+            let sandbox = Self { read: paths_with_prefix(READ), write: paths_with_prefix(WRITE) };
             // Every sandbox has paths for writing, so without them none was passed.
             if sandbox.write.is_empty() {
                 return Ok(());
             }
 
-            program.env_clear().envs(variables_after(VARIABLE));
+            program.env_clear().envs(variables_with_prefix(VARIABLE));
             #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
             return super::linux::enter(&sandbox);
             #[cfg(not(all(target_os = "linux", target_pointer_width = "64")))]
@@ -85,12 +86,12 @@ mod unix {
     }
 
     /// Returns the paths in the variables of this process that begin with `prefix`.
-    fn paths_after(prefix: &str) -> Vec<PathBuf> {
-        variables_after(prefix).into_iter().map(|(_, path)| path.into()).collect()
+    fn paths_with_prefix(prefix: &str) -> Vec<PathBuf> {
+        variables_with_prefix(prefix).into_iter().map(|(_, path)| path.into()).collect()
     }
 
     /// Returns the variables of this process that begin with `prefix`, without the prefix.
-    fn variables_after(prefix: &str) -> Vec<(OsString, OsString)> {
+    fn variables_with_prefix(prefix: &str) -> Vec<(OsString, OsString)> {
         let mut variables = Vec::new();
         for (name, value) in env::vars_os() {
             if let Some(rest) = name.as_bytes().strip_prefix(prefix.as_bytes()) {

@@ -8,8 +8,8 @@
 //! member can do that, so such a **succession** grants nothing until
 //! [`Revocations::accept_successions`] is called for it.
 //!
-//! A **limit** takes a role away again. It is either a [`Revocation`] by an admin, or the
-//! [`Departure`] of a node that leaves by itself.
+//! A role is taken away again by a [`Revocation`], which an admin sets, or by the [`Departure`] of
+//! a node that leaves by itself. The **holder** of a certificate is the node in its last link.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -45,7 +45,8 @@ pub struct Link {
     /// Subject of the link.
     pub node: NodeId,
     pub role: Role,
-    /// Serial number, unique per issuer. In a succession, it identifies the limit that is lifted.
+    /// Serial number, unique per issuer. In a succession, it instead identifies the revocation that
+    /// capped the node's role, and that the succession overrides.
     pub serial: u64,
     /// Start of validity.
     pub issued: Wall,
@@ -73,7 +74,8 @@ pub struct VerifiedLinks(BTreeSet<[u8; 32]>);
 /// Identifies a link: first half of the hash over the signed bytes and the signature.
 pub type LinkId = [u8; 16];
 
-/// Identifies a write of a shared value: first half of the hash over key, stamp and value.
+/// Identifies a write of a *shared value*, an entry in the cluster's gossiped key-value store:
+/// first half of the hash over key, stamp and value.
 pub type WriteId = [u8; 16];
 
 /// Removal of a node or limit on its role, set by an admin.
@@ -92,13 +94,15 @@ pub struct Revocation {
     pub valid_links: BTreeSet<LinkId>,
     /// Shared values written by the node that stay valid, whatever role they require.
     pub valid_writes: BTreeSet<WriteId>,
-    /// Number of times that the node was admitted again. A [`Departure`] ends one admission.
+    /// Number of times that the node was admitted again after leaving. A [`Departure`] applies to
+    /// one admission only, so that an old departure does not remove a node that has come back.
     pub admission: u32,
 }
 
-/// Limit that a node sets on itself when it leaves its cluster.
+/// A node's own statement that it has left its cluster.
 ///
-/// It neither lifts a limit that an admin has set, nor withdraws what that limit keeps.
+/// An admin's [`Revocation`] takes precedence: a departure cannot undo it, nor invalidate the links
+/// and writes that it keeps valid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Departure {
     /// Last certificate of the node; only the writes that its role permitted stay valid.
@@ -115,6 +119,7 @@ pub struct Departure {
 /// Revocations and departures by node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Revocations {
+    /// Revocations by admins, each of which limits a node's role or removes the node.
     limits: BTreeMap<NodeId, Arc<Revocation>>,
     departures: BTreeMap<NodeId, Arc<Departure>>,
     /// Accepted successions.
@@ -157,7 +162,9 @@ impl Certificate {
     #[must_use]
     pub fn for_founder(cluster_key: &SigningKey, node: NodeId, now: Wall) -> Self {
         let cluster = ClusterId(cluster_key.verifying_key().to_bytes());
-        let link = Link::sign(cluster_key, cluster, node, Role::Admin, 1, now, None);
+        let serial = 1;
+        let expires = None;
+        let link = Link::sign(cluster_key, cluster, node, Role::Admin, serial, now, expires);
         Self { cluster, links: vec![link] }
     }
 
@@ -179,12 +186,15 @@ impl Certificate {
         Self { cluster: self.cluster, links }
     }
 
-    /// Extends the chain by a succession, which the holder signs with `key`. The time of issue
-    /// stays, so that any later certificate from an admin replaces the result.
+    /// Extends the chain by a succession, which the holder signs with `key`.
+    ///
+    /// The new link keeps the old time of issue. Any certificate that an admin has issued since
+    /// then therefore counts as newer, and replaces this one.
     #[must_use]
     pub fn with_succession(&self, key: &SigningKey, serial: u64) -> Self {
         let node = NodeId(key.verifying_key().to_bytes());
-        self.issue(key, node, Role::Admin, serial, self.issued().unwrap_or_default(), None)
+        let expires = None;
+        self.issue(key, node, Role::Admin, serial, self.issued().unwrap_or_default(), expires)
     }
 
     /// Returns the last link if it is a succession.
@@ -240,7 +250,7 @@ impl Certificate {
     }
 
     /// Verifies the chain against `cluster` and returns the holder and the role that it claims.
-    /// [`Revocations::role`] returns the role that counts.
+    /// This ignores revocations; [`Revocations::role`] returns the effective role.
     ///
     /// # Errors
     ///
@@ -314,7 +324,8 @@ impl Revocations {
     #[must_use]
     pub fn role_before_departure(&self, certificate: &Certificate) -> Option<Role> {
         for (issuer, link) in certificate.issued_links() {
-            // If the issuer is no longer an admin, only the links that its limit lists stay valid.
+            // If the issuer is no longer an admin, its links are void, except those that its
+            // revocation or departure lists.
             if let Some(valid_ids) = self.valid_links(issuer)
                 && !valid_ids.contains(&link.id(certificate.cluster))
             {
@@ -332,15 +343,17 @@ impl Revocations {
         }
     }
 
-    /// Returns the certificate by which the holder is a member here; `None` if there is none. A
-    /// successor keeps its former role until its succession is accepted.
+    /// Returns the part of `certificate` that this node accepts; `None` if the holder is no member.
+    ///
+    /// A succession that is not accepted yet is cut off, so the holder keeps its former role.
     #[must_use]
     pub fn valid_part(&self, certificate: &Certificate) -> Option<Certificate> {
         let parts = [certificate.clone(), certificate.before_succession()];
         parts.into_iter().find(|part| self.role(part).is_some())
     }
 
-    /// Returns `true` if a succession was accepted here, or by an admin that limited the successor.
+    /// Returns `true` if this node has accepted the succession `id`, or if an admin has vouched for
+    /// it by listing it as valid in the successor's revocation.
     fn is_accepted(&self, successor: NodeId, id: &LinkId) -> bool {
         self.successions.contains_key(id)
             || self.limits.get(&successor).is_some_and(|limit| limit.valid_links.contains(id))
@@ -371,7 +384,7 @@ impl Revocations {
         self.departures.get(&issuer).map(|departure| &departure.valid_links)
     }
 
-    /// Returns `true` if no limit keeps the node from being an admin.
+    /// Returns `true` unless a revocation or a departure keeps the node from being an admin.
     #[must_use]
     pub fn is_unlimited(&self, node: NodeId) -> bool {
         self.valid_links(node).is_none()
@@ -385,7 +398,8 @@ impl Revocations {
             return true;
         }
 
-        // A node that leaves lists its writes itself, so they count only as far as its role went.
+        // A leaving node makes this list itself, and could put any write on it. So we also check
+        // that its role permitted the write.
         let Some(departure) = self.departures.get(&writer) else { return false };
         departure.valid_writes.contains(id)
             && self.role_before_departure(&departure.certificate) >= Some(role)

@@ -152,7 +152,7 @@ pub enum IdError {
     #[error("expected {digits} hexadecimal digits")]
     NotHex { digits: usize },
     /// Name that is not 1 to 64 of `a-z 0-9 . _ -`, with at most one `/` after its namespace.
-    #[error("expected 1 to 64 of a-z, 0-9, '.', '_' or '-', with at most one '/'")]
+    #[error("expected 1 to 64 characters from a-z, 0-9, '.', '_' or '-', with at most one '/'")]
     NotAName,
 }
 
@@ -192,7 +192,7 @@ impl Name {
         Self(hex(&node.0).into())
     }
 
-    /// Returns the name under which the program of a job acts, such as `job/17`.
+    /// Returns the name that identifies a job's program to the cluster, such as `job/17`.
     #[must_use]
     pub fn from_job(job: u64) -> Self {
         Self(format!("job/{job}").into())
@@ -235,8 +235,8 @@ pub struct Ticket(pub u64);
 )]
 pub struct Incarnation(pub u64);
 
-/// Identifies an instance of an agent. A higher epoch fences the earlier instances: their messages
-/// and claims are rejected.
+/// Identifies an instance, that is, one run of an agent. Once a higher epoch is known, messages and
+/// name claims from earlier instances are rejected.
 ///
 /// Serialized as a string in JSON, because JavaScript keeps only 53 bits of a number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -11,7 +11,7 @@ pub struct ShortName([u8; MAX_LEN]);
 
 /// Error: the text is not a valid short name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("expected 1 to {} of a-z, 0-9 and '-'", MAX_LEN)]
+#[error("expected 1 to {} characters from a-z, 0-9 and '-'", MAX_LEN)]
 pub struct ShortNameError;
 
 impl ShortName {

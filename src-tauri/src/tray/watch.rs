@@ -209,7 +209,7 @@ impl Status {
             let Some((first, others)) = problems.split_first() else { continue };
             let text = match others.len() {
                 0 => first.detail.clone(),
-                count => format!("And {count} more; the page Home lists all."),
+                count => format!("And {count} more; see them all on Home."),
             };
             notifications.push(new_notification(subject, first.text.clone(), text));
         }

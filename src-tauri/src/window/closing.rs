@@ -100,8 +100,8 @@ fn quit_question() -> Notice {
         label: "closing",
         title: "Quit Covey on this computer?".to_owned(),
         text: vec![
-            "This desktop has no tray for Covey. If you quit, this computer leaves until the next \
-             start: its agents move to other computers, and stop if none is eligible. Stacks \
+            "This desktop has no tray for Covey. If you quit, this computer is offline until you \
+             start Covey. Its agents move to other computers, or stop if none can run them. Stacks \
              that cannot move keep running."
                 .to_owned(),
         ],

@@ -28,13 +28,15 @@ struct CountKey {
     actor: Option<Name>,
 }
 
-/// Count of one rule, for a single caller or for all.
+/// Tokens and statistics for one rule, either for a single caller or for all callers together.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct RateCount {
-    /// Bucket of a node rate, or of this node's share of a cluster rate without a majority.
+    /// Local bucket. A node rate always uses it. A cluster rate may fall back on it while no
+    /// majority is reachable, and then admits only this node's equal *share* of the rate.
     bucket: Bucket,
     grant: GrantedTokens,
-    /// Quota of this node's share, if the latest token of a cluster rate came from `bucket`.
+    /// This node's share, if the latest token came from that fallback. It tells `return_tokens`
+    /// where to put a token back.
     last_share: Option<Quota>,
     passed: u64,
     refused: u64,
@@ -47,7 +49,7 @@ struct GrantedTokens {
     expires: Instant,
     /// Earliest time of the next request, after the cluster rate was used up.
     exhausted_until: Instant,
-    /// End of the period in which this node's own share applies, for lack of a majority.
+    /// Until this time we assume that there is still no majority, and send no requests.
     no_majority_until: Instant,
     pending_request: Option<PendingDraw>,
     /// Number of calls that wait for the pending request.
@@ -115,7 +117,8 @@ impl Limiter {
     /// Maximum number of tracked pairs of rule and caller.
     pub const CAPACITY: usize = 10_000;
 
-    /// Takes a token. Without a majority, a cluster rate is divided among `parties` nodes.
+    /// Takes a token for a call by `actor`, which is `None` if all callers share the limit.
+    /// `parties` is the number of nodes that split a cluster rate while no majority is reachable.
     pub fn take(
         &mut self,
         now: Instant,
@@ -123,7 +126,7 @@ impl Limiter {
         actor: Option<&Name>,
         parties: u32,
     ) -> TokenDecision {
-        if !self.can_track(now, rule, actor) {
+        if !self.make_room(now, rule, actor) {
             let retry = Self::TOKEN_GRANT_TTL;
             return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Room });
         }
@@ -142,7 +145,8 @@ impl Limiter {
         decision
     }
 
-    /// Records the result of a request that began at `since`; `None` reports a missing majority.
+    /// Records the result of a token request that was sent at `since`. `grant` is `None` if the
+    /// request found no majority.
     pub fn on_grant(
         &mut self,
         now: Instant,
@@ -166,18 +170,21 @@ impl Limiter {
         };
 
         tokens.count = grant.count;
-        // The grant was issued after `since`, so the expiry is conservative.
+        // We don't know exactly when the leader issued the grant. Counting from our request ensures
+        // that we never use the tokens for longer than allowed.
         tokens.expires = since + Self::TOKEN_GRANT_TTL;
+        // A grant proves that there is a majority again.
         tokens.no_majority_until = Instant::default();
 
-        // A short grant means that the cluster's bucket is empty, so asking again must wait.
+        // If we got fewer tokens than we asked for, the cluster's bucket is empty. Let it refill
+        // first.
         if grant.count < requested {
             tokens.exhausted_until = now + grant.next.max(Self::QUOTA_REQUEST_INTERVAL);
         }
     }
 
-    /// Gives back the token of a call that was admitted but not made. The token of a cluster rate
-    /// goes to the source of the latest token: the grant, or the share of this node.
+    /// Gives back the token of a call that was admitted but not made. For a cluster rate, it goes
+    /// back to where the latest token came from: the granted batch, or the local bucket.
     pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         count.passed = count.passed.saturating_sub(1);
@@ -225,8 +232,9 @@ impl Limiter {
             .map(move |(key, count)| (key.actor.as_ref(), count.counters(now, rule)))
     }
 
-    /// Returns `true` if the caller can be tracked; evicts idle callers at the limit.
-    fn can_track(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) -> bool {
+    /// Makes sure that the table has room for this caller, and evicts idle callers if necessary.
+    /// Returns `false` if the table is still full.
+    fn make_room(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) -> bool {
         if self.counts.len() < Self::CAPACITY || self.counts.contains_key(&key(rule, actor)) {
             return true;
         }
@@ -236,8 +244,8 @@ impl Limiter {
     }
 }
 
-/// Size of a request as a multiple of the tokens used since the previous request. Occasional
-/// callers thus hold few tokens that other nodes need, and frequent callers soon need few requests.
+/// A request asks for this many times the tokens that were used since the previous request. A quiet
+/// node thus leaves the tokens to other nodes, while a busy node quickly reaches large batches.
 const QUOTA_REQUEST_FACTOR: u32 = 2;
 
 fn key(rule: &RateRule, actor: Option<&Name>) -> CountKey {
@@ -340,7 +348,8 @@ impl RateCount {
         CallerCounters { remaining, next, full_in, passed, refused, no_majority }
     }
 
-    /// Returns `true` if a fresh count would limit the caller equally, so this one can be evicted.
+    /// Returns `true` if this count can be evicted, because a new one would make the same
+    /// decisions.
     fn is_idle(&self, now: Instant) -> bool {
         let GrantedTokens { expires, exhausted_until, no_majority_until, pending_request, .. } =
             self.grant;

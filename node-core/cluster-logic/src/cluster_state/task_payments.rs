@@ -20,6 +20,8 @@ impl ClusterState {
         origin: &ProposalOrigin,
         mut command: TaskCommand,
     ) -> ApplyResult {
+        // A node that has worked without a majority hands in its tasks. Drop any that it may have
+        // forged.
         if let TaskCommand::MergeOverlay(overlay_tasks) = &mut command {
             overlay_tasks.tasks.retain(|id, task| self.may_enter(origin.by, *id, task));
         }
@@ -71,10 +73,10 @@ impl ClusterState {
     /// Applies a command and the resulting ledger operations: both, or neither.
     fn apply_and_pay(&mut self, origin: &ProposalOrigin, command: TaskCommand) -> ApplyResult {
         // The funds are checked first, so that the ledger cannot fail once the tasks have changed.
-        let claims: Vec<(Party, Credits)> =
+        let needed_holds: Vec<(Party, Credits)> =
             self.tasks.claims(&command)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
         let ledger = self.market_state.ledger_mut();
-        ledger.check_holds(origin, &claims).map_err(market::MarketError::from)?;
+        ledger.check_holds(origin, &needed_holds).map_err(market::MarketError::from)?;
 
         let context = ApplyContext { clock: origin.clock, by: origin.by, at: origin.at };
         let mut bills = Vec::new();
@@ -102,8 +104,8 @@ impl ClusterState {
         Ok(ApplyResponse::Tasks(response))
     }
 
-    /// Checks that the ledger balances, and that the holds for tasks match the payments of these
-    /// tasks.
+    /// Checks that the ledger balances, and that it holds exactly the credits that the tasks
+    /// expect.
     #[must_use]
     pub fn audit(&self) -> LedgerAudit {
         let ledger = self.market_state.ledger();
@@ -113,6 +115,7 @@ impl ClusterState {
     }
 }
 
+/// Returns who pays for a task: the agent that `pay` names, or else the submitting node's owner.
 fn payer(pay: &Pay) -> Party {
     match &pay.by {
         None => Party::Owner,

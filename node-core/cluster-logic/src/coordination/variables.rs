@@ -1,4 +1,4 @@
-//! Variables and settled questions, under a common size limit.
+//! Variables and write-once decisions, which share one size limit.
 //!
 //! A variable can be overwritten, optionally only if it still has an expected version. A *question*
 //! is settled by the first value proposed for it, its *decision*. Each operation makes all its
@@ -43,7 +43,8 @@ impl Variables {
             return Err(CoordinationError::InvalidTerms);
         }
 
-        self.check_version(&name, Some(0))?;
+        let must_not_exist = Some(0);
+        self.check_version(&name, must_not_exist)?;
         self.create(name, write, terms)
     }
 
@@ -93,7 +94,7 @@ impl Variables {
         Ok(CoordinationResponse::Erased)
     }
 
-    /// Settles a question with `proposal`, unless the question is settled already (L4).
+    /// Settles a question with `proposal`. If it is settled already, the earlier decision stands.
     pub(super) fn decide(&mut self, question: Name, proposal: VariableWrite) -> CoordinationResult {
         if let Some(decision) = self.decisions.get(&question) {
             return Ok(CoordinationResponse::Decided { version: decision.version, first: false });

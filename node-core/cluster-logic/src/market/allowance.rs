@@ -17,8 +17,10 @@ use crate::market::{
     ledger::{LedgerCommand, LedgerError},
 };
 
-/// Replicated state: the allowance of each account that has one. An ended allowance of a user
-/// stays with an amount of zero, so that the default does not replace it.
+/// Replicated state: the allowance of each account that has one.
+///
+/// When an admin ends a user's allowance, we keep it with an amount of zero. If we removed it, the
+/// user's next bid would start the default allowance again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Allowances(BTreeMap<Account, Allowance>);
 
@@ -49,9 +51,10 @@ pub struct AllowanceView {
     pub amount: Credits,
     /// Interval between two payments, in milliseconds.
     pub interval_ms: u64,
-    /// Time until the next payment, in milliseconds; `None` if the first bid brings it.
+    /// Milliseconds until the next payment; `None` if the allowance starts with the user's first
+    /// bid.
     pub next_in_ms: Option<u64>,
-    /// Credits of the account, with its holds, beyond which the allowance adds none.
+    /// The allowance tops the account up to this many credits at most, counting those on hold.
     pub limit: Credits,
 }
 
@@ -61,7 +64,7 @@ impl Allowances {
     /// Number of payments that an account can save up. Without a limit, a member that was away for
     /// months would win every auction for weeks.
     pub const MAX_SAVED: u64 = 3;
-    /// Credits of the default allowance: enough for a few contested evenings.
+    /// Credits of the default allowance: enough to outbid others for a few evenings on a computer.
     const DEFAULT_AMOUNT: u64 = 100;
     /// Interval of the default allowance.
     const DEFAULT_INTERVAL: Duration = Duration::from_hours(7 * 24);
@@ -92,7 +95,8 @@ impl Allowances {
 
         for user in users {
             if !self.contains(user) {
-                views.push(Allowance::default_at(clock).view(user, None));
+                let next_in_ms = None;
+                views.push(Allowance::default_at(clock).view(user, next_in_ms));
             }
         }
 
@@ -202,7 +206,7 @@ impl Allowance {
         }
     }
 
-    /// Returns the credits of an account beyond which this allowance adds none.
+    /// Returns the most credits that an account can save up from this allowance.
     fn limit(&self) -> Credits {
         Credits::new(self.amount.get().saturating_mul(Allowances::MAX_SAVED))
             .unwrap_or(Credits::MAX)

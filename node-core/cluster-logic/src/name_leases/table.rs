@@ -37,7 +37,7 @@ pub struct NameLeases {
     revision: u64,
     /// Recently changed names, each with the cluster revision of the change.
     recent: VecDeque<(u64, Name)>,
-    /// Last cluster revision whose changes are no longer all in `recent`.
+    /// Changes up to this cluster revision may have been dropped from `recent`.
     compacted_revision: u64,
 }
 
@@ -58,7 +58,8 @@ impl NameLeases {
     pub const CAPACITY: usize = 100_000;
     /// Maximum size of all metadata in bytes.
     pub const MAX_BYTES: usize = 64 * 1024 * 1024;
-    /// Number of recent changes kept for followers: about thirty of the largest commands.
+    /// Number of recent changes kept for readers that catch up: about thirty of the largest
+    /// commands.
     pub const MAX_RECENT_CHANGES: usize = 4_096;
 
     /// Applies a command at the cluster revision `index`, which is greater than that of every
@@ -151,10 +152,10 @@ impl NameLeases {
         self.recent.back().map_or(self.compacted_revision, |(index, _)| *index)
     }
 
-    /// Returns the names changed after the cluster revision `revision`, possibly with repetitions;
-    /// `None` if not all changes since then are kept.
-    pub fn changed_after(&self, revision: u64) -> Option<impl Iterator<Item = &Name>> {
-        if revision < self.compacted_revision {
+    /// Returns the names changed after `cluster_revision`, possibly with repetitions; `None` if
+    /// some of these changes have been dropped, so that the caller has to compare all names.
+    pub fn changed_after(&self, cluster_revision: u64) -> Option<impl Iterator<Item = &Name>> {
+        if cluster_revision < self.compacted_revision {
             return None;
         }
 
@@ -162,7 +163,7 @@ impl NameLeases {
             .recent
             .iter()
             .rev()
-            .take_while(move |(index, _)| *index > revision)
+            .take_while(move |(index, _)| *index > cluster_revision)
             .map(|(_, name)| name);
         Some(names)
     }
@@ -184,6 +185,8 @@ impl NameLeases {
             self.remove(index, &name);
         }
 
+        // Revisions grow across all names, so a name that is released and claimed again repeats
+        // none.
         let revision = revision.max(self.revision + 1);
         if let Some(name_lease) = self.names.get(&name) {
             if name_lease.node != node {
@@ -195,14 +198,16 @@ impl NameLeases {
 
             // The same holder claims the name again: it keeps its token, and gets the new metadata.
             let name_lease = self.check_holder(node, &name, name_lease.token)?.clone();
-            self.update_metadata(index, &name_lease, &name, None, revision, metadata)?;
+            let expected_revision = None;
+            self.update_metadata(index, &name_lease, &name, expected_revision, revision, metadata)?;
             return Ok(());
         }
 
         if self.names.len() >= Self::CAPACITY {
             return Err(NameLeaseError::Full { capacity: Self::CAPACITY });
         }
-        self.reserve_bytes(0, &metadata)?;
+        let old_bytes = 0;
+        self.reserve_bytes(old_bytes, &metadata)?;
 
         self.revision = revision;
         let claim =
@@ -267,8 +272,8 @@ impl NameLeases {
         self.record_change(index, name.clone());
     }
 
-    /// Accounts for `metadata` in place of `old_bytes` in the total size, unless that exceeds the
-    /// limit.
+    /// Updates the total size for `metadata` replacing `old_bytes` of earlier metadata. Fails,
+    /// without a change, if the total would exceed the limit.
     fn reserve_bytes(
         &mut self,
         old_bytes: usize,

@@ -43,6 +43,7 @@ impl Session {
             return Err(SessionError::UnknownProtocol { protocol: plan.protocol });
         };
         plan.check(description.participant_range)?;
+        // `kinds` lists only the participants that are not agents: models and people.
         if description.agents_only && !plan.kinds.is_empty() {
             return Err(SessionError::AgentsOnly { protocol: plan.protocol });
         }
@@ -69,6 +70,7 @@ impl Session {
             at: context.at,
             began: context.clock,
             deadline: context.clock.saturating_add(plan.timeout_ms.saturating_mul(NANOS_PER_MS)),
+            // `open_round` below fills in the round, its phase and its deadlines.
             round: 0,
             phase: String::new(),
             round_deadline: 0,
@@ -88,7 +90,7 @@ impl Session {
         Ok(session)
     }
 
-    /// Returns the current question: agent method and parameters, the same on every node.
+    /// Returns the current question, as the method to call on an agent and the call's parameters.
     #[must_use]
     pub fn question(&self) -> (&'static str, serde_json::Value) {
         let question = self.run.question();
@@ -129,7 +131,8 @@ impl Session {
         answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
         // An agent that has the same name as a model or a person must not answer in their place.
-        if self.plan.kinds.contains_key(answer.agent) {
+        let is_model_or_person = self.plan.kinds.contains_key(answer.agent);
+        if is_model_or_person {
             let agent = answer.agent.clone();
             return Err(SessionError::NotParticipant { agent, session: self.id });
         }
@@ -154,7 +157,7 @@ impl Session {
 
         let mut accepted = 0;
         for ParticipantResponse { agent, answer } in responses {
-            // People respond only through their questions (K7).
+            // The steward must not speak for people. They answer through `apply_person_response`.
             if self.plan.is_person(agent) {
                 continue;
             }
@@ -167,7 +170,7 @@ impl Session {
         Ok(accepted)
     }
 
-    /// Applies the outcome of the question to a person.
+    /// Applies a person's answer, or the person's failure to answer.
     pub(super) fn apply_person_response(
         &mut self,
         context: SessionContext,
@@ -217,7 +220,7 @@ impl Session {
         if self.end.is_none() { Ok(()) } else { Err(SessionError::Ended { session: self.id }) }
     }
 
-    /// Applies a response collected by the steward; returns `true` if it was accepted.
+    /// Records one participant's response or failure; returns `true` if it was accepted.
     fn apply_response(
         &mut self,
         context: SessionContext,
@@ -252,7 +255,8 @@ impl Session {
     ) -> Result<(), SessionError> {
         let index = self.check_answer(context, round, answer)?;
 
-        // A response counts as a message. It is charged only once the protocol has accepted it.
+        // The plan may limit the number of messages, and a response is one. We check the limit now,
+        // but count the response only once the protocol has accepted it.
         if self.is_over_budget(1) {
             let messages = self.plan.messages.unwrap_or(u32::MAX);
             self.finish(context, SessionEnd::OverBudget { messages });
@@ -280,7 +284,8 @@ impl Session {
         Ok(())
     }
 
-    /// Checks that the session awaits this response (K2, K3), and returns the index of its author.
+    /// Checks that the session is waiting for this response from this author, and returns the
+    /// author's index in `participants`.
     fn check_answer(
         &self,
         context: SessionContext,
@@ -294,7 +299,8 @@ impl Session {
             return Err(SessionError::NotParticipant { agent, session: self.id });
         };
         // A model or a person has no instance, and may respond on another node in each round.
-        if !self.plan.kinds.contains_key(&agent) {
+        let is_agent = !self.plan.kinds.contains_key(&agent);
+        if is_agent {
             check_instance(participant, answer.instance)?;
         }
 
@@ -352,11 +358,12 @@ impl Session {
             let replaced = JournalEvent::Replaced { agent: agent.clone(), by: spare };
             self.append_journal(context, replaced);
 
-            // The spare gets the full time to answer, unless a person is awaited: the open question
-            // of that person already states the deadline.
+            // Give the spare the full time to answer. We can't if a person is still to answer,
+            // because the question that the person sees already has a fixed deadline.
             if !self.has_person_in(ParticipantState::Awaited) {
                 self.set_round_deadline(context);
             }
+            // Asking the spare takes one more message.
             self.charge_messages(context, 1);
         } else if self.plan.on_failure == FailurePolicy::Abort {
             self.finish(context, SessionEnd::Aborted { agent: agent.clone(), failure });
@@ -368,6 +375,7 @@ impl Session {
     /// Advances the session as far as possible without further responses.
     fn advance(&mut self, context: SessionContext) {
         while self.end.is_none() {
+            // The protocol gets to decide only once enough participants have answered.
             match self.turnout() {
                 Turnout::Pending => return,
                 Turnout::Missed(end) => return self.finish(context, end),
@@ -453,8 +461,8 @@ impl Session {
     }
 }
 
-/// Checks that the `author` of a response is the known instance of the participant, or a later
-/// instance (K3).
+/// Checks that the `author` of a response is the participant's known instance, or a newer one.
+/// After a failover, the old instance may still be running, and must not answer for the agent.
 fn check_instance(participant: &Participant, author: AgentInstance) -> Result<(), SessionError> {
     let Some(known) = participant.instance else { return Ok(()) };
 

@@ -1,4 +1,4 @@
-//! Records of agents in earlier sessions, from which weights are derived.
+//! Track records of agents in earlier sessions, which determine their weight in votes.
 //!
 //! When a session ends, each participant's record notes whether it answered in time, and whether it
 //! agreed with the result. Users may add ratings afterwards. A weighted vote uses these records to
@@ -40,7 +40,8 @@ pub struct ParticipantRecord {
     pub agreed: u64,
     /// Latest ratings in any domain, oldest first.
     pub feedback: VecDeque<SessionFeedback>,
-    /// Latest ratings of correctness in each domain.
+    /// Latest ratings of correctness in each *domain*, the subject area that a session's plan
+    /// names.
     pub domains: BTreeMap<Name, VecDeque<u8>>,
     /// Id of the last session that changed the record.
     pub last: u64,
@@ -130,10 +131,11 @@ impl ParticipantRecord {
     pub const MAX_RATINGS_PER_DOMAIN: usize = 10;
     /// Maximum number of domains for one agent.
     pub const MAX_DOMAINS: usize = 16;
-    /// Default for a share without data, in thousandths.
+    /// Score of an agent about which nothing is known yet: one half, in thousandths.
     const DEFAULT_THOUSANDTHS: u64 = 500;
 
-    /// Adds a rating. At the limit of domains, a rating in a new domain counts only in general.
+    /// Adds a rating. If the domain is new and there is no room for it, the rating still counts
+    /// towards the agent's overall performance.
     pub(super) fn assess(&mut self, domain: &Name, feedback: SessionFeedback) {
         push_bounded(&mut self.feedback, feedback, Self::MAX_RATINGS);
 
@@ -160,8 +162,8 @@ impl ParticipantRecord {
     pub fn in_domain(&self, domain: &Name) -> u64 {
         let Some(ratings) = self.domains.get(domain) else { return Self::DEFAULT_THOUSANDTHS };
 
-        // A percentage times 10 is in thousandths.
-        mean(ratings.iter().copied().map(u64::from), 10)
+        let thousandths_per_percent = 10;
+        mean(ratings.iter().copied().map(u64::from), thousandths_per_percent)
     }
 
     /// Returns the mean of the latest ratings of correctness and efficiency, in thousandths.
@@ -172,7 +174,7 @@ impl ParticipantRecord {
             .iter()
             .map(|rating| u64::from(rating.accuracy) + u64::from(rating.efficiency));
 
-        // The sum of two percentages times 5 is their mean in thousandths.
+        // Halving each sum gives a percentage, and ten times that gives thousandths: a factor of 5.
         mean(sums, 5)
     }
 }

@@ -50,7 +50,7 @@ pub struct SessionRow {
     pub state: SessionState,
     /// Purpose of the current round.
     pub phase: String,
-    /// Number of participants, without those that only advise people.
+    /// Number of participants whose responses count. Those that only advise are left out.
     pub participants: u32,
     /// Number of these participants that have answered.
     pub answered: u32,
@@ -81,14 +81,14 @@ pub struct SessionView {
     pub round: u32,
     /// Reaction to a failed participant.
     pub on_failure: FailurePolicy,
-    /// Unused substitutes.
+    /// Agents that can still stand in for a failed participant.
     pub spares: Vec<Name>,
     /// Number of messages sent and received.
     pub messages: u32,
     /// Maximum number of messages; `None`: unlimited.
     pub max_messages: Option<u32>,
     pub priority: SessionPriority,
-    /// Requesting client on the starting node.
+    /// Client that asked for the session, on the node that started it.
     pub requester: Option<Name>,
     /// Field of knowledge.
     pub domain: Name,
@@ -102,7 +102,8 @@ pub struct SessionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub text: Option<TextResult>,
-    /// Length in bytes of a subject of which `row` has only the beginning.
+    /// Full length of the subject in bytes. Set only if the subject is so long that `row` holds
+    /// just its beginning.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub subject_bytes: Option<u64>,
@@ -115,7 +116,7 @@ pub struct ParticipantView {
     /// Last known node of the agent.
     pub node: Option<NodeId>,
     pub state: ParticipantState,
-    /// Note of the protocol.
+    /// Summary of the participant's response, such as "bids 40".
     pub remark: String,
     pub assessed: Option<SessionFeedback>,
     /// Model or person; `None` for an agent.
@@ -127,7 +128,7 @@ pub struct ParticipantView {
 }
 
 impl ParticipantView {
-    /// Returns the words for the participant, such as "the person at attic".
+    /// Returns how the participant is called in a sentence, such as "the person at attic".
     #[must_use]
     pub fn label(&self) -> String {
         participant_label(&self.agent, self.kind.as_ref())
@@ -137,7 +138,7 @@ impl ParticipantView {
 /// Journal entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct NoteView {
-    /// Time in milliseconds since the Unix epoch, by the clock of the proposing node.
+    /// Time in milliseconds since the Unix epoch, by the clock of the node that recorded the event.
     pub at: Wall,
     /// Time since the start of the session in microseconds, by the cluster clock.
     pub after_us: u64,
@@ -151,7 +152,7 @@ pub struct NoteView {
     pub epoch: Option<Epoch>,
     /// Node that submitted the response.
     pub submitted_by: Option<NodeId>,
-    /// Response, phase, or reason of a failure.
+    /// Depending on `kind`: the phase, the response, the failure, the spare's name, or the result.
     pub text: String,
     /// Asked participants.
     pub participants: Vec<Name>,
@@ -168,7 +169,7 @@ pub enum NoteKind {
     Answered,
     /// A participant failed.
     Failed,
-    /// A substitute replaced a participant.
+    /// A spare replaced a failed participant.
     Replaced,
     /// The session ended.
     Ended,
@@ -199,7 +200,7 @@ pub struct FieldView {
     pub name: String,
     /// Description in one sentence.
     pub description: String,
-    /// Default value; empty: none.
+    /// Default value; empty if the option has no default.
     pub default: String,
     /// Value type: `choice`, `integer`, `texts` or `amounts`.
     pub kind: String,
@@ -294,6 +295,7 @@ impl Session {
     }
 
     fn note_view(&self, entry: &JournalEntry) -> NoteView {
+        // Start with the common fields. The match below sets the kind and the fields that it uses.
         let mut view = NoteView {
             at: entry.at,
             after_us: entry.clock.saturating_sub(self.began) / 1_000,
@@ -370,8 +372,8 @@ impl From<&ProtocolDescription> for ProtocolView {
             name: description.name.to_owned(),
             version: description.version,
             description: description.doc.to_owned(),
-            min_participants: count(min_participants),
-            max_participants: count(max_participants),
+            min_participants: saturating_u32(min_participants),
+            max_participants: saturating_u32(max_participants),
             quorum_percent: description.quorum,
             options: description.options.iter().map(field_view).collect(),
             agents_only: description.agents_only,
@@ -405,6 +407,6 @@ fn field_view(option: &ProtocolOption) -> FieldView {
     }
 }
 
-fn count(number: usize) -> u32 {
+fn saturating_u32(number: usize) -> u32 {
     u32::try_from(number).unwrap_or(u32::MAX)
 }

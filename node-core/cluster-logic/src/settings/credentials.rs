@@ -1,8 +1,10 @@
 //! References from settings to the secrets that hold their credentials.
 //!
-//! Every member stores the settings, so a password or the address of a webhook is replaced by
-//! `${KEY/NAME}`. The scope of the secret must be the key of the setting, so that nobody can use a
-//! setting to send the secret of an agent to a server.
+//! Every member stores the settings, so they should not contain a mail password or a webhook URL.
+//! Such a credential is moved into a secret, and the setting keeps only a reference, `${KEY/NAME}`.
+//!
+//! `KEY`, the secret's *scope*, must be the setting's own key. Without that rule, someone could
+//! refer to an agent's secret as the mail password, and have it sent to a server of their choice.
 
 use covey_types::{Name, secret::SecretName};
 
@@ -13,8 +15,9 @@ const MAIL_SERVER_KEY: &str = "alerts.smtp";
 
 /// Returns the value of the setting `key` with a reference in place of each credential.
 ///
-/// `secret_for` returns the secret for a credential, whose scope has to be `key`. Other settings
-/// and invalid values are returned unchanged.
+/// `secret_for` is called with each credential, and returns the name of the secret that holds it.
+/// That secret's scope must be `key`. Invalid values, and values without credentials, are returned
+/// unchanged.
 ///
 /// # Errors
 ///
@@ -36,7 +39,7 @@ pub fn conceal_credentials<E>(
         && server.secret().is_none()
     {
         let secret = secret_for(password)?;
-        return Ok(server.with_password(&reference(&secret)).to_string());
+        return Ok(server.with_password(&format_reference(&secret)).to_string());
     }
 
     Ok(value.to_owned())
@@ -54,9 +57,10 @@ fn conceal_targets<E>(
             && target.secret().is_none()
         {
             // The secret holds the whole URL. The setting keeps the scheme and the host, as in
-            // `https://example.org/${alerts.notify/NAME}`.
+            // `https://example.org/${alerts.notify/NAME}`. That is the redacted form, with the
+            // reference in place of its `…`.
             let secret = secret_for(url)?;
-            words.push(target.redacted().replace('…', &reference(&secret)));
+            words.push(target.redacted().replace('…', &format_reference(&secret)));
         } else {
             words.push(target.to_string());
         }
@@ -71,7 +75,7 @@ impl AlertTarget {
     pub fn secret(&self) -> Option<SecretName> {
         let (_scheme, rest) = self.url()?.split_once("://")?;
         let (_host, path) = rest.split_once('/')?;
-        referenced(path, TARGETS_KEY)
+        parse_reference(path, TARGETS_KEY)
     }
 
     /// Returns this destination with another URL; an email address stays as it is.
@@ -96,7 +100,7 @@ impl MailServer {
     /// Returns the secret that holds the password, if any.
     #[must_use]
     pub fn secret(&self) -> Option<SecretName> {
-        referenced(self.password()?, MAIL_SERVER_KEY)
+        parse_reference(self.password()?, MAIL_SERVER_KEY)
     }
 
     fn password(&self) -> Option<&str> {
@@ -105,19 +109,20 @@ impl MailServer {
     }
 }
 
-/// Returns `true` if a URL has more than a scheme, a host and a port.
+/// Returns `true` if a URL has more than a scheme, a host and a port. Any other part may contain a
+/// token or a password.
 fn has_credential(url: &str) -> bool {
     let (_, rest) = url.split_once("://").unwrap_or_default();
     rest.trim_end_matches('/').contains(['/', '?', '#', '@'])
 }
 
 /// Writes the reference to `secret`: `${KEY/NAME}`.
-fn reference(secret: &SecretName) -> String {
+fn format_reference(secret: &SecretName) -> String {
     format!("${{{secret}}}")
 }
 
 /// Parses a reference to a secret with the scope `key`.
-fn referenced(text: &str, key: &str) -> Option<SecretName> {
+fn parse_reference(text: &str, key: &str) -> Option<SecretName> {
     let name = text.strip_prefix("${")?.strip_suffix('}')?;
     let (scope, _) = name.rsplit_once('/')?;
     if scope != key {

@@ -1,6 +1,6 @@
-//! Lists of subnets, and of origins.
+//! Settings whose values are lists of subnets or of web origins.
 //!
-//! These are the values of the `gateway.*` settings: the further networks that may reach agents,
+//! These are the values of the `gateway.*` settings: the additional networks that may reach agents,
 //! the trusted reverse proxies, and the web pages that may use the cluster's models.
 
 use std::{fmt, net::IpAddr, str::FromStr};
@@ -13,7 +13,8 @@ use super::SettingProblem;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Subnets(Vec<NetworkId>);
 
-/// Comma-separated names of agents and origins: `chat, app://obsidian.md`.
+/// Comma-separated web origins, where an agent's name stands for that agent's pages:
+/// `chat, app://obsidian.md`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Origins(Vec<String>);
 
@@ -58,7 +59,8 @@ fn parse_subnet(word: &str) -> Option<NetworkId> {
         return None;
     }
 
-    Some(NetworkId::new(ip.parse().ok()?, prefix, None))
+    let router = None;
+    Some(NetworkId::new(ip.parse().ok()?, prefix, router))
 }
 
 impl FromStr for Subnets {

@@ -3,7 +3,7 @@
 //! One list defines every setting. It yields both [`SCHEMA`], which describes the settings for
 //! validation and display, and [`Values`], the struct from which the rest of the code reads them.
 //! The bounds of an existing key must never change, because all nodes have to validate a value in
-//! the same way (T2).
+//! the same way, whichever version of Covey they run (invariant T2 in `settings`).
 
 use std::time::Duration;
 
@@ -24,13 +24,13 @@ pub struct Setting {
     pub scope: SettingScope,
     pub kind: SettingKind,
     pub topic: SettingTopic,
-    /// Name for people, of a few words.
+    /// Short name that is shown to users.
     pub title: &'static str,
     /// Description in one sentence.
     pub doc: &'static str,
 }
 
-/// Part of the page Settings that shows a setting.
+/// Section of the Settings page in which a setting is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize, ts_rs::TS)]
 #[serde(rename_all = "snake_case")]
 pub enum SettingTopic {
@@ -89,7 +89,7 @@ macro_rules! schema {
             }
         }
 
-        /// All settings, by key.
+/// All settings, sorted by key.
         pub const SCHEMA: &[Setting] = &[$(Setting {
             key: $key,
             scope: SettingScope::$scope,
@@ -105,11 +105,11 @@ schema! {
     alert_after: Duration = Duration::from_secs(30), "alerts.after" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Alerts "Delay before a notification"
-        "Time that a problem must last, or a value be beyond its limit, before you are notified.";
+        "How long a problem must last before Covey notifies you.";
     alert_clear_after: Duration = Duration::from_secs(30), "alerts.clear_after" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Alerts "Delay before the all-clear"
-        "Time that a problem must be gone before it counts as over.";
+        "How long a problem must be gone before Covey reports it as resolved.";
     alert_clock_skew: Duration = Duration::from_secs(2), "alerts.clock_skew" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_hours(1) }
         Alerts "Clocks differ"
@@ -117,27 +117,27 @@ schema! {
     alert_cpu: u32 = 85, "alerts.cpu" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "High CPU"
-        "A problem above this CPU usage of a computer; 0 turns it off.";
+        "Report a problem if a computer's CPU usage is above this. 0 turns it off.";
     alert_disk: u32 = 90, "alerts.disk" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Disk almost full"
-        "A problem above this usage of the disk with Covey's data; 0 turns it off.";
+        "Report a problem if the disk with Covey's data is fuller than this. 0 turns it off.";
     alert_errors: u32 = 10, "alerts.errors" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Many errors"
-        "A problem above this share of failed calls of an agent within a minute; 0 turns it off.";
+        "Report a problem if more of an agent's calls than this fail in a minute. 0 turns it off.";
     alert_mailbox: u32 = 80, "alerts.mailbox" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Messages pile up"
-        "A problem above this fill level of an agent's queue of messages; 0 turns it off.";
+        "Report a problem if an agent's message queue is fuller than this. 0 turns it off.";
     alert_margin: u32 = 10, "alerts.margin" Node
         Count { min: 1, max: 90, unit: "%" }
         Alerts "Margin of the all-clear"
-        "Distance below the threshold at which a problem ends.";
+        "How far a value must fall below its limit before the problem is resolved.";
     alert_memory: u32 = 90, "alerts.memory" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Memory almost full"
-        "A problem above this memory usage of a computer; 0 turns it off.";
+        "Report a problem if a computer's memory usage is above this. 0 turns it off.";
     alert_node_lost: Duration = Duration::from_secs(10), "alerts.node_lost" Cluster
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Alerts "Computer lost"
@@ -149,11 +149,11 @@ schema! {
     alert_restarts: u32 = 3, "alerts.restarts" Node
         Count { min: 0, max: 1_000, unit: "crashes" }
         Alerts "Repeated crashes"
-        "A problem at this number of crashes of an agent within five minutes; 0 turns it off.";
+        "Report a problem if an agent crashes this often in five minutes. 0 turns it off.";
     alert_rules: MetricRules = MetricRules::NONE, "alerts.rules" Cluster
         AlertRules {}
         Alerts "Your own rules"
-        "Further limits: `late: agent worker queue > 100 for 30s`, separated by semicolons.";
+        "Your own limits: `late: agent worker queue > 100 for 30s`, separated by semicolons.";
     mail_server: MailServer = MailServer::NONE, "alerts.smtp" Cluster
         MailServer {}
         Notifications "Mail server"
@@ -161,27 +161,28 @@ schema! {
     breaker_failures: u32 = 20, "breakers.failures" Node
         Count { min: 0, max: 1_000_000, unit: "calls" }
         Developer "Failures that open a breaker"
-        "Failed calls within `breakers.window` that open the circuit breaker of an agent; 0: off.";
+        "An agent's circuit breaker opens after this many failed calls within `breakers.window`. \
+         0 turns it off.";
     breaker_percent: u32 = 50, "breakers.percent" Node
         Count { min: 1, max: 100, unit: "%" }
         Developer "Failure rate that opens a breaker"
-        "Share of failed calls within `breakers.window` that opening also requires.";
+        "A circuit breaker opens only if this share of the calls within `breakers.window` fails.";
     breaker_probes: u32 = 1, "breakers.probes" Node
         Count { min: 1, max: 100, unit: "calls" }
         Developer "Probes of a breaker"
-        "Concurrent probes of a half-open circuit breaker.";
+        "How many test calls a half-open circuit breaker lets through at once.";
     breaker_recovery: Duration = Duration::from_secs(5), "breakers.recovery" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_hours(1) }
         Developer "Recovery time of a breaker"
-        "Time that a circuit breaker stays open before it admits probes.";
+        "How long a circuit breaker stays open before it lets test calls through.";
     breaker_successes: u32 = 2, "breakers.successes" Node
         Count { min: 1, max: 100, unit: "calls" }
         Developer "Successes that close a breaker"
-        "Successful probes that close a circuit breaker.";
+        "How many test calls must succeed before a circuit breaker closes.";
     breaker_window: Duration = Duration::from_secs(10), "breakers.window" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Developer "Window of a breaker"
-        "Time range of the calls that a circuit breaker counts.";
+        "How far back a circuit breaker counts calls.";
     calls_concurrency: u32 = 4_096, "calls.concurrency" Node
         Count { min: 1, max: 1_000_000, unit: "calls" }
         Developer "Concurrent calls"
@@ -193,11 +194,11 @@ schema! {
     calls_queue_wait: Duration = Duration::from_secs(5), "calls.queue_wait" Node
         Duration { min: Duration::from_millis(1), max: Duration::from_mins(10) }
         Developer "Wait of a queued call"
-        "Maximum time of a call in the queue.";
+        "How long a call may wait in the queue.";
     call_timeout: Duration = Duration::from_secs(30), "calls.timeout" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_mins(10) }
         Network "Time to answer a call"
-        "Time that you wait for the answer of an agent, unless the call states a timeout.";
+        "How long to wait for an agent's answer, unless the call sets its own timeout.";
     cluster_name: String = String::new(), "cluster.name" Cluster
         Text { max: 40 }
         General "Name of the cluster"
@@ -205,7 +206,7 @@ schema! {
     content_mib: u32 = 0, "content.quota" Node
         Count { min: 0, max: u32::MAX, unit: "MiB" }
         Data "Space for snapshots"
-        "Most space for snapshots and other stored files on a computer; 0 means half of its disk.";
+        "Maximum space for snapshots and other stored files on a computer. 0 means half its disk.";
     drain_deadline: Duration = Duration::from_mins(10), "drains.deadline" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(24) }
         General "Time to move agents off a computer"
@@ -217,11 +218,12 @@ schema! {
     event_mib: u32 = 1_024, "events.size" Node
         Count { min: 1, max: u32::MAX, unit: "MiB" }
         Data "Space for activity"
-        "Most space for events on a computer; the oldest are deleted first.";
+        "Maximum space for events on a computer; the oldest are deleted first.";
     allowed_subnets: Subnets = Subnets::NONE, "gateway.allow" Node
         Subnets {}
         Network "Further networks"
-        "Further subnets that reach the agents for phones, such as a VPN at `10.8.0.0/24`.";
+        "Other subnets that may open the agents you share with phones, such as a VPN at \
+         `10.8.0.0/24`.";
     model_origins: Origins = Origins::NONE, "gateway.model_origins" Node
         Origins {}
         Network "Pages that may use models"
@@ -229,7 +231,7 @@ schema! {
     trusted_proxies: Subnets = Subnets::NONE, "gateway.proxies" Node
         Subnets {}
         Network "Trusted reverse proxies"
-        "Addresses of proxies, such as `127.0.0.1`, that may tell agents the address of a client.";
+        "Reverse proxies, such as `127.0.0.1`, that may pass a client's address on to agents.";
     max_invite_age: Duration = Duration::from_hours(24 * 30), "invites.max_age" Cluster
         Duration { min: Duration::from_mins(1), max: Duration::from_hours(24 * 30) }
         Network "Longest invite"
@@ -237,7 +239,7 @@ schema! {
     lock_lease: Duration = Duration::from_secs(30), "locks.lease" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(12) }
         Developer "Lease of a lock"
-        "Default duration of a lease without renewal.";
+        "How long a lock is held by default if it isn't renewed.";
     log_level: Level = Level::Info, "log.level" Node
         Level {}
         Developer "Log level"
@@ -249,7 +251,7 @@ schema! {
     market_ask: u32 = 1_000, "market.ask" Node
         Count { min: 0, max: 1_000_000_000, unit: "thousandths" }
         Developer "Price of work"
-        "Price of the idle computer for a second of work, in thousandths of a credit; 0: none.";
+        "What an idle computer charges for a second of work, in thousandths of a credit. 0: free.";
     model_aliases: ModelAliases = ModelAliases::NONE, "models.aliases" Cluster
         ModelAliases {}
         Network "Other names for models"
@@ -268,7 +270,7 @@ schema! {
         "Agents that are not measured, separated by commas; shop/* stands for all agents in shop.";
     max_agents: u32 = NodeSummary::MAX_AGENTS, "placement.max_agents" Node
         Count { min: 0, max: NodeSummary::MAX_AGENTS, unit: "agents" }
-        General "Most agents on a computer"
+        General "Maximum agents per computer"
         "A computer with this many agents takes no more.";
     weight: u32 = DEFAULT_WEIGHT, "placement.weight" Node
         Count { min: 1, max: 255, unit: "" }
@@ -285,7 +287,7 @@ schema! {
     tasks_in_flight: u32 = 10, "tasks.in_flight" Cluster
         Count { min: 1, max: 10_000, unit: "tasks" }
         General "Tasks at a time"
-        "Most tasks that one agent works on at the same time.";
+        "How many tasks one agent may work on at the same time.";
     tasks_memory_percent: u32 = 95, "tasks.memory" Cluster
         Count { min: 1, max: 100, unit: "%" }
         General "Memory limit for tasks"
@@ -297,16 +299,16 @@ schema! {
     voter_absence: Duration = Duration::from_secs(60), "voters.absence" Cluster
         Duration { min: Duration::from_secs(10), max: Duration::from_hours(24) }
         Developer "Absence of a coordinating computer"
-        "Time that a coordinating computer must be offline before another member replaces it.";
+        "How long a coordinating computer must be offline before another computer replaces it.";
     voter_probation: Duration = Duration::from_secs(30), "voters.probation" Cluster
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Developer "Probation of a coordinating computer"
-        "Time that a computer must be online and synced before it helps to coordinate.";
+        "How long a computer must be online and in sync before it helps to coordinate.";
 }
 
 /// `NodeSummary::DEFAULT_WEIGHT`, widened to the type of a count.
 const DEFAULT_WEIGHT: u32 = {
-    // `From` cannot be called in constants.
+    // This is `u32::from`, which cannot be called in a constant.
     let [weight] = NodeSummary::DEFAULT_WEIGHT.to_be_bytes();
     u32::from_be_bytes([0, 0, 0, weight])
 };

@@ -3,7 +3,8 @@
 //! Every node applies the committed commands in log order, which moves each task from queued to
 //! running to ended. The *steward* of a queue is the node that assigns its tasks and reports the
 //! end of each attempt in a *settlement*. Stewards change, and their proposals may arrive late or
-//! twice, so assignments and settlements that no longer fit the state are skipped (W2, W3).
+//! twice. We skip assignments and settlements that no longer fit the state, so that a task ends
+//! only once, and has only one attempt at a time (invariants W2 and W3 in `tasks`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,7 @@ use super::{
     task::{Preference, TaskEnd},
 };
 
-/// Context of a command.
+/// Who proposed a command, and when.
 #[derive(Clone, Copy, Debug)]
 pub struct ApplyContext {
     /// Raft clock in nanoseconds.
@@ -31,7 +32,8 @@ pub struct ApplyContext {
 }
 
 impl Tasks {
-    /// Applies a command; the resulting ledger operations are appended to `bills`.
+    /// Applies a command. Any credits to hold, pay or refund are appended to `bills`, which the
+    /// caller passes on to the ledger.
     ///
     /// # Errors
     ///
@@ -79,13 +81,14 @@ impl Tasks {
             TaskCommand::SetStrategy { queue, strategy } => self.set_strategy(queue, strategy),
             TaskCommand::MergeOverlay(overlay_tasks) => {
                 self.enter(context, overlay_tasks);
+                // A merge has no response of its own, and does not count the attempts it changes.
                 Ok(TaskResponse::AttemptsChanged(0))
             }
         }
     }
 
-    /// Checks that `node` submitted all these tasks, and that it did so in `session` if one is
-    /// given. Unknown ids pass this check.
+    /// Checks that `node` submitted all these tasks, and that it did so for the client `session` if
+    /// one is given. Unknown ids pass this check.
     fn check_submitter(
         &self,
         ids: &[u64],
@@ -104,7 +107,10 @@ impl Tasks {
         Ok(())
     }
 
-    /// Sets the strategy of a queue, or the default strategy if `queue` is `None`.
+    /// Sets the strategy of a queue, or the cluster's default strategy if `queue` is `None`.
+    ///
+    /// If `strategy` is `None`, a queue goes back to the cluster's default, and the cluster goes
+    /// back to the built-in default.
     fn set_strategy(
         &mut self,
         queue: Option<Queue>,
@@ -137,7 +143,7 @@ impl Tasks {
         Ok(TaskResponse::StrategySet)
     }
 
-    /// Returns [`TaskError::PaysByAuction`] if the queue has open tasks that pay. With `None`,
+    /// Returns [`TaskError::PaysByAuction`] if the queue has open paid tasks. With `None`,
     /// checks all queues that follow the default strategy.
     fn check_unpaid(&self, queue: Option<&Queue>) -> Result<(), TaskError> {
         for (open_queue, open_tasks) in self.open_queues() {
@@ -188,7 +194,7 @@ impl Tasks {
         Ok(TaskResponse::submitted(&ids))
     }
 
-    /// Checks that a submission is valid, and that it fits beside the open tasks (W5).
+    /// Checks that a submission is valid, and that the open tasks would stay within their limits.
     pub(super) fn check(&self, tasks: &[NewTask]) -> Result<(), TaskError> {
         if !(1..=Self::MAX_SUBMISSION).contains(&tasks.len()) {
             return Err(TaskError::Count { count: tasks.len(), capacity: Self::MAX_SUBMISSION });
@@ -273,7 +279,7 @@ impl Tasks {
         id
     }
 
-    /// Starts the attempt; returns `false` if the assignment is inadmissible.
+    /// Starts an attempt. Returns `false` if the assignment no longer fits the state.
     fn assign(
         &mut self,
         context: ApplyContext,
@@ -288,13 +294,14 @@ impl Tasks {
         self.remove_from_queue(*id, context.clock);
 
         if let Some(task) = self.tasks.get_mut(id) {
-            // If the holder of the lease has returned in time, its previous attempt no longer
-            // counts as failed.
+            // We counted a failure when the node that ran this job became unreachable. If that node
+            // is back before its lease has run out, it can carry on, so we take the failure back.
             if task.lease_holder(context.clock) == Some(agent) {
                 task.failures = task.failures.saturating_sub(1);
             }
 
             task.attempt = *attempt;
+            // The task has an agent again, so there is no lease left to wait for.
             task.held_until = 0;
             if let Some(price) = price {
                 task.prices.insert(*attempt, *price);
@@ -322,16 +329,18 @@ impl Tasks {
             return false;
         }
 
-        // A lost node may still run the task under its lease, so no other node may start it (W3).
+        // An unreachable node may keep running the task until its lease runs out. Starting the task
+        // on another node before then could run it twice at the same time.
         if task.lease_holder(clock).is_some_and(|holder| *holder != choice.agent) {
             return false;
         }
 
-        // This limit is for agents (W4). The jobs of a node are limited by its CPUs instead.
+        // `max_in_flight` applies only to agents. A node's jobs are limited by its CPUs instead.
         if !task.spec.queue.is_job() && self.record(&choice.agent).in_flight >= max_in_flight {
             return false;
         }
 
+        // A paid task needs a price within its maximum, and an unpaid task must not have a price.
         match (&task.spec.pay, choice.price) {
             (Some(pay), Some(price)) => price.amount <= pay.max,
             (None, None) => true,
@@ -353,13 +362,15 @@ impl Tasks {
             return false;
         }
 
-        // A report must be about the running attempt. The exception is a usable result of an
-        // abandoned attempt, which is accepted too because the work was done.
-        let since = task.running_since(attempt, &agent);
+        // Normally, a report must be about the attempt that is running now. But if an attempt that
+        // we had given up on delivers a usable result after all, we take it: the work is done.
+        let running_since = task.running_since(attempt, &agent);
+        let is_current_attempt = running_since.is_some();
+        let was_ever_started = (1..=task.attempt).contains(&attempt);
         let is_relevant = match &end {
-            AttemptEnd::Done { .. } if !(1..=task.attempt).contains(&attempt) => false,
+            AttemptEnd::Done { .. } if !was_ever_started => false,
             AttemptEnd::Done { value, .. } if value.size() <= Self::MAX_TEXT => true,
-            _ => since.is_some(),
+            _ => is_current_attempt,
         };
         if !is_relevant {
             return false;
@@ -367,7 +378,7 @@ impl Tasks {
 
         match end {
             AttemptEnd::Done { value, took_us } if value.size() <= Self::MAX_TEXT => {
-                self.record_success(&agent, since, clock, took_us);
+                self.record_success(&agent, running_since, clock, took_us);
                 self.pay(id, attempt, bills);
                 self.end(id, TaskEnd::Done { value: Some(value) }, Some(agent), clock, bills);
             }
@@ -383,8 +394,11 @@ impl Tasks {
                 self.retry_or_fail(id, reason, agent, clock, bills);
             }
             AttemptEnd::Late { reason } => {
-                // The agent may still be at work, which another agent would repeat.
+                // The agent may still be working on the task. Another agent would do the work a
+                // second time, so we ask the same agent again.
                 task.prefers = Some(Preference::Same(agent.clone()));
+                // A scheduled job keeps running on an unreachable node until its lease runs out.
+                // Until then, no other node may get it.
                 if task.spec.queue.is_leased() {
                     task.held_until = clock.saturating_add(Task::RUN_HOLD);
                 }
@@ -396,7 +410,8 @@ impl Tasks {
                 self.retry_or_fail(id, reason, agent, clock, bills);
             }
             AttemptEnd::NotStarted { reason } => {
-                // An agent that may still handle an earlier attempt stays preferred.
+                // Try another agent next, unless this one may still be busy with an earlier
+                // attempt.
                 if !matches!(task.prefers, Some(Preference::Same(_))) {
                     task.prefers = Some(Preference::Other(agent));
                 }
@@ -444,7 +459,7 @@ impl Tasks {
         if let Some(&price) = task.prices.get(&attempt) {
             bills.push(TaskBill::Pay { task: id, price });
         } else if task.spec.pay.is_some() {
-            // Without an agreed price nobody is paid, but the hold must still be released (W6).
+            // Without an agreed price nobody is paid, but the credits on hold must be refunded.
             bills.push(TaskBill::Return { task: id });
         }
     }
@@ -506,7 +521,7 @@ impl Tasks {
         self.add_to_queue(id, TaskState::Queued { not_before, last: Some(shorten(reason)) });
     }
 
-    /// Cancels those of the tasks `ids` that are still open.
+    /// Cancels the given tasks, skipping any that have already ended.
     fn cancel(
         &mut self,
         clock: u64,
@@ -520,8 +535,12 @@ impl Tasks {
             return Err(TaskError::UnknownTask { task: *task });
         }
 
-        let open_ids: Vec<u64> =
-            ids.into_iter().filter(|id| self.open_task(*id).is_some()).collect();
+        // `ids` may contain duplicates, but a task must end only once.
+        let mut seen = BTreeSet::new();
+        let open_ids: Vec<u64> = ids
+            .into_iter()
+            .filter(|id| self.open_task(*id).is_some() && seen.insert(*id))
+            .collect();
         for id in &open_ids {
             let agent = self.agent_of(*id);
             self.end(*id, TaskEnd::Cancelled, agent, clock, bills);

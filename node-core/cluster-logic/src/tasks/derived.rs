@@ -1,5 +1,5 @@
-//! Tasks that other parts of the cluster state (such as schedules and workflows) submit, and their
-//! outcomes.
+//! Helpers for schedules and workflows, which submit tasks from inside the state machine and then
+//! need to know how those tasks ended.
 
 use std::time::Duration;
 
@@ -15,8 +15,9 @@ impl Tasks {
         task: NewTask,
     ) -> Result<u64, TaskError> {
         let id = self.next_id();
-        // Without a payment, no ledger operation follows.
-        self.apply(context, TaskCommand::Submit(vec![task]), &mut Vec::new())?;
+        // An unpaid task causes no ledger operations, so this list stays empty.
+        let mut bills = Vec::new();
+        self.apply(context, TaskCommand::Submit(vec![task]), &mut bills)?;
         Ok(id)
     }
 
@@ -27,7 +28,7 @@ impl Tasks {
 }
 
 impl Task {
-    /// Returns the exit of the program of a completed job.
+    /// Returns how the program exited, if this is a completed job.
     pub(crate) fn exit(&self) -> Option<JobExit> {
         self.job_result().map(|result| result.exit)
     }
@@ -39,7 +40,8 @@ impl Task {
         let TaskState::Ended { ending, .. } = &self.state else { return None };
 
         let reason = match ending {
-            // A job is done whenever its program has ended, so the exit tells whether it succeeded.
+            // A job counts as `Done` even if its program failed, so we look at how it exited. A
+            // call to an agent has no exit status; if it is done, it has succeeded.
             TaskEnd::Done { .. } => match self.exit()? {
                 JobExit::Code(0) => return None,
                 JobExit::Code(code) => format!("exit code {code}"),

@@ -1,12 +1,14 @@
-//! Task dispatch by the steward of a queue: selection of agents, and the requests to them.
+//! Decides which agent gets each waiting task, and when to call that agent.
 //!
 //! The *steward* is the one node that currently acts for a queue. It runs [`Dispatcher::round`] and
 //! carries out the result: it proposes the chosen assignments to the Raft log, and calls the agents
 //! whose assignments have been committed.
 //!
-//! The dispatcher holds no authoritative state: all decisions follow from the tasks in the Raft
-//! log, the available agents and the running requests of this node, so a successor reaches the same
-//! decisions.
+//! The dispatcher holds no authoritative state. It works from the tasks in the Raft log, the
+//! available agents, and the calls that this node has in progress, so another node can take over as
+//! steward at any time.
+//!
+//! A *job* is a task that a node runs as a command. For jobs, each "agent" below is really a node.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +21,8 @@ use covey_types::{
 
 use super::{
     AgentWorker, Bid, LoadLimits, NoCandidate, NodeLoad, Pool, Preference, Price, Queue,
-    RandomSource, Task, TaskAssignment, TaskPayload, TaskState, Tasks, reserved::held_computers,
+    RandomSource, Task, TaskAssignment, TaskPayload, TaskState, Tasks,
+    reserved::computers_reserved_for,
 };
 use crate::market::reservation::ActiveReservation;
 
@@ -28,7 +31,7 @@ use crate::market::reservation::ActiveReservation;
 pub struct TaskCandidate {
     pub agent: Name,
     pub node: NodeId,
-    /// Number of capabilities beyond those of the queue.
+    /// Number of capabilities that the agent has beyond those that the queue requires.
     pub extra_capabilities: u32,
     /// Load of the node; `None` if unknown.
     pub node_load: Option<NodeLoad>,
@@ -39,13 +42,13 @@ pub struct TaskCandidate {
     pub concurrency: Option<u32>,
 }
 
-/// Request of the steward to an agent.
+/// Call that the steward makes to an agent, for one attempt at a task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskCall {
     pub task: u64,
     pub attempt: u32,
     pub agent: Name,
-    /// Idempotency key: a repeated request attaches to the running one.
+    /// Idempotency key. A repeated call joins the call in progress instead of redoing the work.
     pub key: String,
     pub method: String,
     /// Parameters as JSON.
@@ -60,16 +63,16 @@ pub struct TaskCall {
     pub trace: Option<TraceContext>,
 }
 
-/// Actions due now.
+/// What the steward has to do after one round of dispatching.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DispatchRound {
-    /// Requests to start.
+    /// Calls to start.
     pub calls: Vec<TaskCall>,
-    /// Tasks whose requests are obsolete.
+    /// Tasks whose calls can be abandoned, because the attempt has ended in the log.
     pub dropped: Vec<u64>,
     /// Assignments to propose.
     pub choices: Vec<TaskAssignment>,
-    /// Expired tasks to propose.
+    /// Tasks whose deadline has passed. The steward proposes to expire them.
     pub expired: Vec<u64>,
     /// Raft clock at which the next round is due at the latest.
     pub next_round_at: Option<u64>,
@@ -90,7 +93,7 @@ impl DispatchRound {
 #[derive(Debug)]
 pub(super) struct Selection {
     agent: Name,
-    /// Price of the attempt; `None` if the task does not pay.
+    /// Price of the attempt; `None` for an unpaid task.
     price: Option<Credits>,
 }
 
@@ -99,7 +102,8 @@ pub(super) struct Selection {
 pub struct Dispatcher {
     random: RandomSource,
     pools: BTreeMap<Queue, Pool>,
-    /// Attempt numbers by task id, for attempts with a running request or an unreported end.
+    /// Attempts that this node has called an agent for, and that have not ended in the log yet.
+    /// Maps the task id to the attempt number.
     attempts_in_progress: BTreeMap<u64, u32>,
     reservations: Vec<ActiveReservation>,
 }
@@ -125,8 +129,8 @@ impl Dispatcher {
         self.reservations = active;
     }
 
-    /// Returns the actions due at `clock`. `candidates` lists the queues whose steward this node
-    /// is, each with its capable agents.
+    /// Returns the actions due at `clock`. `candidates` has an entry for each queue that this node
+    /// is the steward of, with the agents that can do its tasks.
     pub fn round(
         &mut self,
         tasks: &Tasks,
@@ -149,7 +153,7 @@ impl Dispatcher {
         for (queue, agents) in candidates {
             let candidates_by_name =
                 agents.iter().map(|candidate| (&candidate.agent, candidate)).collect();
-            self.start_assigned(tasks, queue, &mut round);
+            self.add_calls_for_assignments(tasks, queue, &mut round);
             self.refresh_pool(tasks, clock, queue, &candidates_by_name, limits);
             self.assign_waiting(tasks, clock, queue, &candidates_by_name, &mut round);
         }
@@ -157,7 +161,8 @@ impl Dispatcher {
         round
     }
 
-    /// Returns the number of attempts with a running request, or with an unreported end.
+    /// Returns the number of attempts that this node has called an agent for, and that have not
+    /// ended in the log yet.
     #[must_use]
     pub fn active_attempts(&self) -> usize {
         self.attempts_in_progress.len()
@@ -169,8 +174,7 @@ impl Dispatcher {
         self.pools.get(queue)
     }
 
-    /// Forgets the attempts that no longer run according to the log, and lists their requests as
-    /// obsolete.
+    /// Forgets the attempts that have ended according to the log, and adds them to `round.dropped`.
     fn drop_ended(&mut self, tasks: &Tasks, round: &mut DispatchRound) {
         self.attempts_in_progress.retain(|id, attempt| {
             let is_running = tasks.get(*id).is_some_and(|task| {
@@ -183,9 +187,14 @@ impl Dispatcher {
         });
     }
 
-    /// Starts the requests for committed assignments, whichever steward made them. Queues of jobs
-    /// are skipped, because each node picks up its own jobs.
-    fn start_assigned(&mut self, tasks: &Tasks, queue: &Queue, round: &mut DispatchRound) {
+    /// Adds a call to `round` for each committed assignment that this node has not acted on yet,
+    /// including those made by an earlier steward. Jobs need no call: each node picks up its own.
+    fn add_calls_for_assignments(
+        &mut self,
+        tasks: &Tasks,
+        queue: &Queue,
+        round: &mut DispatchRound,
+    ) {
         if queue.is_job() {
             return;
         }
@@ -222,8 +231,9 @@ impl Dispatcher {
         for candidate in candidates_by_name.values() {
             let mut worker = worker(tasks, clock, candidate);
             if let Some(&other_jobs) = other_class_jobs.get(&candidate.agent) {
-                // Jobs of another class may keep all CPUs busy for hours. Neither their number nor
-                // their load may keep the jobs of this queue off the node.
+                // Each class of jobs has its own slots on a node. A large batch may keep all CPUs
+                // busy for hours, but a scheduled backup should still start. So neither the number
+                // of jobs in other classes nor their CPU load may rule out the node.
                 worker = worker.with_extra_room(other_jobs).within_cpu_limit(limits);
             }
             pool.set(&candidate.agent, worker);
@@ -250,15 +260,17 @@ impl Dispatcher {
             let Some(task) = tasks.get(id) else { continue };
             let TaskState::Queued { not_before, .. } = task.state else { continue };
 
-            // If the node with the task's lease is gone, the task waits until that lease is over.
-            let is_held = task
+            // An unreachable node may still be running this task until its lease runs out. No other
+            // node may get the task before then.
+            let awaits_lease_expiry = task
                 .lease_holder(clock)
                 .is_some_and(|agent| !candidates_by_name.contains_key(agent));
-            let not_before = if is_held { not_before.max(task.held_until) } else { not_before };
+            let not_before =
+                if awaits_lease_expiry { not_before.max(task.held_until) } else { not_before };
             if not_before > clock {
-                // The node that holds the task's lease may return at any moment, so the queue is
-                // reported as lacking an agent.
-                if is_held {
+                // The task could continue as soon as that node is back. So we report that the queue
+                // lacks an agent, rather than only setting a timer.
+                if awaits_lease_expiry {
                     round.stuck.entry(queue.clone()).or_insert(NoCandidate::NoSuitableAgent);
                 }
                 round.schedule_next_round(not_before);
@@ -281,8 +293,9 @@ impl Dispatcher {
                     round.choices.push(TaskAssignment { task: id, attempt, agent, price });
                 }
                 Err(error) => {
-                    // A later task may pay more, or have no preference. After any other error, the
-                    // rest of the queue waits too.
+                    // If this task offers too little, or is particular about its agent, the next
+                    // task may have more luck. Any other error would hit all remaining tasks too,
+                    // so we stop here.
                     let is_specific_to_task =
                         task.prefers.is_some() || matches!(error, NoCandidate::TooExpensive { .. });
                     if !is_specific_to_task {
@@ -299,12 +312,13 @@ impl Dispatcher {
 
 /// Selects a computer that the submitter of a job has reserved, if one has a free slot.
 fn select_reserved(pool: &mut Pool, active: &[ActiveReservation], task: &Task) -> Option<Name> {
+    // A retry follows its own preference, and a paid task needs an auction to set its price.
     if task.prefers.is_some() || task.spec.pay.is_some() {
         return None;
     }
 
-    for held in held_computers(active, &task.spec.queue) {
-        let computer = Name::from_node_id(held.node);
+    for reserved in computers_reserved_for(active, &task.spec.queue) {
+        let computer = Name::from_node_id(reserved.node);
         if !task.unable.contains(&computer)
             && let Some(assignee) = pool.assign_if_free(&computer)
         {
@@ -315,7 +329,7 @@ fn select_reserved(pool: &mut Pool, active: &[ActiveReservation], task: &Task) -
     None
 }
 
-/// Selects an agent, and the price if the task pays.
+/// Selects an agent for a task, and the price if it is a paid task.
 pub(super) fn select_agent(
     pool: &mut Pool,
     random: &mut RandomSource,
@@ -328,8 +342,8 @@ pub(super) fn select_agent(
         return Ok(Selection { agent: assigned?, price: task.last_price() });
     }
 
-    // A job that runs where its files are needs no transfer.
-    if let Some(node) = holder_of_files(task)
+    // Prefer the node that already has a job's input files, because that saves a transfer.
+    if let Some(node) = node_with_input_files(task)
         && let Some(agent) = pool.assign_if_equally_free(&node)
     {
         return Ok(Selection { agent, price: None });
@@ -342,9 +356,12 @@ pub(super) fn select_agent(
     pool.choose_excluding(&task.unable, agent_to_avoid, |pool| select_any_agent(pool, random, task))
 }
 
-/// Returns the node that has the files of a job before its first attempt. That is the submitter,
-/// which also gets the files of the earlier steps of a workflow.
-fn holder_of_files(task: &Task) -> Option<Name> {
+/// Returns the node that has a job's input files; `None` if the job needs no files, is paid, or has
+/// been attempted before.
+///
+/// That node is always the submitter. This also holds in a workflow, because each step sends its
+/// output files to the submitter.
+fn node_with_input_files(task: &Task) -> Option<Name> {
     if task.attempt > 0 || task.spec.pay.is_some() {
         return None;
     }
@@ -353,7 +370,7 @@ fn holder_of_files(task: &Task) -> Option<Name> {
     if needs_files { Some(Name::from_node_id(task.by)) } else { None }
 }
 
-/// Leaves the choice to the strategy of the pool, which holds an auction if the task pays.
+/// Leaves the choice to the pool's strategy, which holds an auction for a paid task.
 fn select_any_agent(
     pool: &mut Pool,
     random: &mut RandomSource,
@@ -368,12 +385,14 @@ fn select_any_agent(
     }
 }
 
-/// Combines the statistics of the log with the report of the agent's node.
+/// Describes an agent for the pool. Its tasks in flight and its speed come from the log; the load
+/// and the price come from what its node reports.
 #[must_use]
 pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWorker {
-    /// Amount of extra work that is queued at an agent, in microseconds. The backlog keeps a fast
-    /// agent busy while the Raft group commits, and is short enough that no task waits long behind
-    /// others.
+    /// Amount of extra work that may wait at an agent, in microseconds.
+    ///
+    /// Each assignment takes a Raft commit, during which a fast agent would sit idle. So we give it
+    /// a small backlog, short enough that no task waits long behind others.
     const EXTRA_TASK_HORIZON_US: u64 = 250_000;
 
     let record = tasks.record(&candidate.agent);
@@ -390,7 +409,7 @@ pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWork
     }
 }
 
-/// Returns the request for the current attempt; `None` for a job.
+/// Returns the call for the current attempt; `None` for a job.
 fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
     let TaskPayload::Call { method, params } = &task.spec.payload else { return None };
 

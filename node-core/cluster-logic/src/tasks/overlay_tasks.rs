@@ -1,5 +1,5 @@
-//! Tasks of an [overlay](crate::cluster_state::Overlay): how the overlay withholds tasks, and how
-//! its tasks are later entered into the Raft log.
+//! Tasks in an [overlay](crate::cluster_state::Overlay), and how they are later merged into the
+//! Raft log.
 //!
 //! When one of two nodes is lost, the survivor has no majority and cannot commit anything. It goes
 //! on running jobs in an *overlay*, its private copy of the cluster state. The other node may be
@@ -22,12 +22,12 @@ pub struct OverlayTasks {
     pub last: u64,
     /// Clock of the overlay in nanoseconds, to which the times of the tasks refer.
     pub clock: u64,
-    /// Tasks by id. If the tasks need several proposals, these are ordered by id.
+    /// Tasks by id. If they don't fit into one proposal, the lower ids are proposed first.
     pub tasks: BTreeMap<u64, Task>,
 }
 
 impl OverlayTasks {
-    /// Returns `true` if a task was cancelled. Entering such a task requires the operator role.
+    /// Returns `true` if a task was cancelled. Merging such a task requires the operator role.
     #[must_use]
     pub fn cancels(&self) -> bool {
         self.tasks
@@ -52,8 +52,8 @@ impl Task {
 }
 
 impl Tasks {
-    /// Offset between the task ids of an overlay and those of the log. The other node accepts fewer
-    /// tasks than this during a partition, unless it runs several maps of the maximum size.
+    /// Number of ids that an overlay leaves free for the other node, to avoid collisions. The other
+    /// node would have to run several of the largest maps during one partition to use them up.
     const OVERLAY_GAP: u64 = 100_000;
 
     /// Skips the ids that the other node may assign meanwhile, and returns the last skipped id,
@@ -63,7 +63,7 @@ impl Tasks {
         self.last
     }
 
-    /// Prevents any further attempt of an open task.
+    /// Keeps the overlay from starting an open task, by queueing it with an endless delay.
     pub(crate) fn withhold(&mut self, id: u64, clock: u64) {
         let reason = Some("it waits for the other computer".to_owned());
         self.remove_from_queue(id, clock);
@@ -75,7 +75,10 @@ impl Tasks {
         if let Some(task) = self.open_task(id)
             && task.spec.pay.is_none()
         {
-            self.end(id, TaskEnd::Cancelled, None, clock, &mut Vec::new());
+            let agent = None;
+            // An unpaid task causes no ledger operations, so this list stays empty.
+            let mut bills = Vec::new();
+            self.end(id, TaskEnd::Cancelled, agent, clock, &mut bills);
         }
     }
 
@@ -84,7 +87,8 @@ impl Tasks {
     pub(super) fn enter(&mut self, context: ApplyContext, overlay_tasks: OverlayTasks) {
         let OverlayTasks { base, last, clock, tasks } = overlay_tasks;
 
-        // The upper bound prevents an overflow of later ids.
+        // New tasks must get ids above the overlay's. We cap `last`, so that an absurd value in a
+        // proposal cannot make later ids overflow.
         self.last = self.last.max(last.min(u64::MAX / 2));
 
         for (id, task) in tasks {
@@ -93,14 +97,15 @@ impl Tasks {
             }
 
             if self.get(id).is_some_and(|existing| existing.is_same_submission(&task)) {
-                self.update_entered(context, id, task);
+                self.update_from_overlay(context, id, task);
                 continue;
             }
 
-            // A node enters its tasks in the order of their ids. A lower id has therefore been in
-            // the log before, even if its task was evicted or renumbered since (A4).
-            let last_entered_id = self.last_overlay_ids.get(&context.by).copied().unwrap_or(0);
-            let is_new = id > base && id > last_entered_id;
+            // Not finding the task does not prove that it is new: it may have been evicted or
+            // renumbered, and must not be added twice (invariant A4 in `cluster_state::overlay`).
+            // A node merges its tasks in the order of their ids, so we remember how far it got.
+            let last_merged_id = self.last_overlay_ids.get(&context.by).copied().unwrap_or(0);
+            let is_new = id > base && id > last_merged_id;
             if !is_new || id > self.last {
                 continue;
             }
@@ -110,15 +115,21 @@ impl Tasks {
                 // The other node has given the same id to a different task, so this task gets a new
                 // id.
                 self.last += 1;
-                self.insert_entered(context, self.last, renumbered(task, clock), clock);
+                self.insert_from_overlay(context, self.last, fail_if_running(task, clock), clock);
             } else {
-                self.insert_entered(context, id, task, clock);
+                self.insert_from_overlay(context, id, task, clock);
             }
         }
     }
 
     /// Inserts a task that is new to the log.
-    fn insert_entered(&mut self, context: ApplyContext, id: u64, task: Task, overlay_clock: u64) {
+    fn insert_from_overlay(
+        &mut self,
+        context: ApplyContext,
+        id: u64,
+        task: Task,
+        overlay_clock: u64,
+    ) {
         // The times are moved to the clock of the log, so that the task keeps its age and lifetime.
         let age = overlay_clock.saturating_sub(task.accepted);
         let accepted = context.clock.saturating_sub(age);
@@ -135,12 +146,12 @@ impl Tasks {
             ..task.clone()
         };
         self.insert_open(id, queued_task);
-        self.update_entered(context, id, task);
+        self.update_from_overlay(context, id, task);
     }
 
-    /// Applies the outcome or the running attempt that a task has in the overlay to the open task
-    /// in the log.
-    fn update_entered(&mut self, context: ApplyContext, id: u64, overlay_task: Task) {
+    /// Brings an open task in the log up to date with its copy in the overlay, where it may have
+    /// started or ended.
+    fn update_from_overlay(&mut self, context: ApplyContext, id: u64, overlay_task: Task) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         if task.is_over() || task.spec.pay.is_some() {
             return;
@@ -152,9 +163,12 @@ impl Tasks {
         if let TaskState::Ended { ending, agent, at } = overlay_task.state {
             let duration = at.saturating_sub(overlay_task.accepted);
             let ended_at = task.accepted.saturating_add(duration);
-            self.end(id, ending, agent, ended_at, &mut Vec::new());
+            // The task is unpaid, so this list stays empty.
+            let mut bills = Vec::new();
+            self.end(id, ending, agent, ended_at, &mut bills);
         } else if is_taken_over {
             // The proposing node already runs the job, so the log assigns the job to that node.
+            // That also ends any wait for another node's lease.
             task.held_until = 0;
             let agent = Name::from_node_id(context.by);
             self.remove_from_queue(id, context.clock);
@@ -164,9 +178,9 @@ impl Tasks {
     }
 }
 
-/// Prepares a task for entry under a new id. A running job is marked as failed, because its node
-/// ends a job whose id no longer exists.
-fn renumbered(task: Task, at: u64) -> Task {
+/// Prepares a task for getting a new id. A running job cannot survive that: its node knows it by
+/// the old id, and stops it once that id no longer refers to it. So we record it as failed.
+fn fail_if_running(task: Task, at: u64) -> Task {
     let TaskState::Running { agent, .. } = &task.state else { return task };
 
     let ending = TaskEnd::Failed(TaskFailure::Renumbered);

@@ -7,26 +7,26 @@ use serde::{Deserialize, Serialize};
 
 /// Mean busy time of an agent per completed task.
 ///
-/// Latency is unsuitable as a measure of throughput. It includes the time in the agent's queue,
-/// which latency times tasks in flight would count twice. It also hides that an agent may run
-/// several tasks in parallel.
+/// We estimate the time for `n` tasks as `n` times this interval. Latency would not work for that:
+/// it already includes the wait behind other tasks, and it ignores that an agent may run several
+/// tasks in parallel.
 ///
-/// Busy time runs from the start of a task or the previous end, whichever is later, to the end of
-/// the task. The mean is the quotient of two sums, because the first of several ends in one log
-/// entry gets all the time, and the others none.
+/// When a task ends, we add the time since it started or since the previous task ended, whichever
+/// is shorter. Single samples mean little: if one log entry ends three tasks, the first gets all
+/// the time and the other two get none. So we keep totals, and divide busy time by completed tasks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CompletionInterval {
     /// Busy time in microseconds.
     busy_us: u64,
     /// Number of tasks completed in that time.
     done: u32,
-    /// Raft clock of the last end, in nanoseconds; 0: none yet.
+    /// Raft clock at which the latest attempt ended, in nanoseconds; 0 if none has ended yet.
     ended: u64,
 }
 
 impl CompletionInterval {
-    /// Number of completed tasks at which both sums are halved. The mean thus covers at least 16
-    /// tasks, and follows a change of speed after about 32.
+    /// Number of completed tasks at which both totals are halved, so that old samples fade. The
+    /// mean thus covers at least 16 tasks, and follows a change of speed after about 32.
     const DECAY_SAMPLES: u32 = 32;
     /// Minimum number of completed tasks for a forecast: a single short task says little about the
     /// next.
@@ -37,7 +37,8 @@ impl CompletionInterval {
 
     /// Records the completion of a task that started at `since`.
     pub(super) fn record_completion(&mut self, since: u64, clock: u64) {
-        self.add_busy_time(since, clock, 0);
+        let back_off = 0;
+        self.add_busy_time(since, clock, back_off);
         self.done += 1;
 
         if self.done >= Self::DECAY_SAMPLES {
@@ -48,12 +49,13 @@ impl CompletionInterval {
 
     /// Records a failed attempt that started at `since`. The busy time grows by the elapsed time
     /// plus `back_off`, the delay until the next attempt in nanoseconds.
+    /// No completion is counted, so an agent that fails often looks slow.
     pub(super) fn record_failure(&mut self, since: u64, clock: u64, back_off: u64) {
         self.add_busy_time(since, clock, back_off);
     }
 
-    /// Returns the mean time between two ends, in microseconds, after `idle` nanoseconds without a
-    /// task; `None` before the first end.
+    /// Returns the mean time per task in microseconds; `None` if no attempt has ended yet. The
+    /// estimate shrinks with `idle`, the nanoseconds for which the agent has had no task.
     #[must_use]
     pub fn value(&self, idle: u64) -> Option<u64> {
         if self.ended == 0 {

@@ -1,8 +1,9 @@
 //! Payment of tasks, and the ledger operations that follow.
 //!
-//! When a paid task is accepted, its maximum price is *held*: set aside until the task ends (W6).
-//! This module knows no accounts: holds, payments and refunds are listed in the order of their
-//! causes, and the ledger executes them in the same log entry.
+//! When a paid task is accepted, its maximum price is *held*: set aside until the task ends
+//! (invariant W6 in `tasks`). The task code does not touch accounts itself. It lists the holds,
+//! payments and refunds as [`TaskBill`]s, and the ledger executes them in that order, as part of
+//! the same log entry.
 
 use covey_types::{
     credits::Credits,
@@ -17,7 +18,8 @@ use super::{Price, TaskCommand, TaskError, Tasks};
 pub struct Pay {
     /// Maximum price: at least one credit.
     pub max: Credits,
-    /// Paying agent and its submitting instance; `None`: the owner of the submitting node.
+    /// Agent that pays, with the epoch of the instance that submitted the task. If `None`, the
+    /// submitting node's owner pays.
     pub by: Option<(Name, Epoch)>,
 }
 
@@ -26,30 +28,31 @@ pub struct Pay {
 pub enum TaskBill {
     /// Holds credits for a task.
     Hold { task: u64, pay: Pay },
-    /// Pays the price from the hold, and returns the rest.
+    /// Pays the price from the held credits, and refunds the rest.
     Pay { task: u64, price: Price },
-    /// Returns the full hold.
+    /// Refunds all held credits.
     Return { task: u64 },
 }
 
 impl Tasks {
     /// Returns the payments for which credits would be held if `command` were applied next.
+    /// The caller uses this to check the payers' funds before anything changes.
     ///
     /// # Errors
     ///
-    /// Same as [`Tasks::apply`], for a submission that pays.
+    /// Same as [`Tasks::apply`], if the command submits paid tasks.
     pub fn claims(&self, command: &TaskCommand) -> Result<Vec<Pay>, TaskError> {
         let TaskCommand::Submit(tasks) = command else { return Ok(Vec::new()) };
 
-        let claims: Vec<Pay> = tasks.iter().filter_map(|task| task.pay.clone()).collect();
-        if !claims.is_empty() {
+        let payments: Vec<Pay> = tasks.iter().filter_map(|task| task.pay.clone()).collect();
+        if !payments.is_empty() {
             self.check(tasks)?;
         }
 
-        Ok(claims)
+        Ok(payments)
     }
 
-    /// Iterates over the open tasks that pay, with the held amount.
+    /// Iterates over the ids of the open paid tasks, each with the amount held for it.
     pub fn held_credits(&self) -> impl Iterator<Item = (u64, Credits)> {
         self.iter().filter_map(|(id, task)| match &task.spec.pay {
             Some(pay) if !task.is_over() => Some((id, pay.max)),

@@ -1,4 +1,4 @@
-//! Preview of the distribution of a burst under a strategy.
+//! Previews how a strategy would distribute a burst of tasks.
 //!
 //! A *burst* is a number of tasks that are submitted at once. The preview runs a strategy on a
 //! temporary pool with the current loads, so that a user can compare strategies before choosing
@@ -15,16 +15,16 @@ use super::{
     dispatch::worker,
 };
 
-/// Distribution of a burst of tasks from the current loads, if none of the tasks ended.
+/// How a burst would be distributed, given the current loads and assuming that no task ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
 pub struct PreviewView {
     pub strategy: StrategyKind,
-    /// Tasks per capable agent, also for agents without any.
+    /// Share of each capable agent, including agents that get no task.
     pub shares: Vec<ShareView>,
     /// Number of tasks without an agent.
     pub unassigned: u32,
-    /// Reason for tasks without an agent.
+    /// Reason why the unassigned tasks got no agent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stuck: Option<Stuck>,
     /// Tasks of the busiest agent relative to the mean, in percent; 100 is even.
@@ -36,8 +36,9 @@ pub struct PreviewView {
 pub struct ShareView {
     pub agent: Name,
     pub node: NodeId,
+    /// Number of tasks that the agent had before the burst.
     pub in_flight: u32,
-    /// Number of tasks of the burst.
+    /// Number of tasks that the agent gets from the burst.
     pub tasks: u32,
 }
 
@@ -58,13 +59,14 @@ impl Tasks {
     ) -> PreviewView {
         let mut pool = Pool::new(strategy, limits);
         for candidate in candidates {
-            // No task of the burst ends, so only the configured limits apply, not the agent's room
-            // for tasks.
+            // No task ends in the simulation, so each agent would soon reach its own concurrency
+            // limit (`room`). We lift that limit, and apply only the configured ones.
             let worker = AgentWorker { room: None, ..worker(self, clock, candidate) };
             pool.set(&candidate.agent, worker);
         }
 
-        let mut random = RandomSource::new(u64::from(burst));
+        let seed = u64::from(burst);
+        let mut random = RandomSource::new(seed);
         let mut counts: BTreeMap<Name, u32> = BTreeMap::new();
         let mut assigned_count = 0;
         let mut stuck = None;

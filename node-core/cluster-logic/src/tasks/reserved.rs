@@ -1,4 +1,4 @@
-//! Effect of reserved computers on the candidates for jobs.
+//! Keeps other users' jobs off a reserved computer.
 //!
 //! A user can reserve a computer for a span of time, and is then the *holder* of that reservation.
 //! Before jobs are dispatched, the computer is taken off the candidates for the jobs of other
@@ -13,19 +13,19 @@ use crate::market::reservation::{ActiveReservation, ReservationTarget};
 
 /// Computer with a reservation in force.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct HeldComputer {
+pub(super) struct ReservedComputer {
     pub(super) node: NodeId,
     /// Node of the user who has reserved the computer.
     holder: NodeId,
 }
 
 impl Tasks {
-    /// Keeps each reserved computer among the candidates only for the jobs of its holder, and
-    /// returns the queues that thereby lost their last candidate.
+    /// Removes each reserved computer from the candidates for other users' jobs. Returns the queues
+    /// that have no candidate left as a result.
     ///
-    /// Jobs that run already are left to finish. They take no slot from the holder, and their CPU
-    /// load does not keep the jobs of the holder out. Schedules run as always, because a backup
-    /// must not wait for a reservation that lasts all night.
+    /// Other users' jobs that are already running may finish, but the holder does not have to wait
+    /// for them. Scheduled jobs run as usual, because a backup must not wait for a reservation that
+    /// lasts all night.
     pub fn apply_reservations(
         &self,
         active: &[ActiveReservation],
@@ -33,14 +33,15 @@ impl Tasks {
     ) -> BTreeSet<Queue> {
         let mut blocked_queues = BTreeSet::new();
 
-        for held in active.iter().filter_map(HeldComputer::from_reservation) {
+        for reserved in active.iter().filter_map(ReservedComputer::from_reservation) {
             for (queue, nodes) in candidates.iter_mut().filter(|(queue, _)| queue.is_job()) {
-                let Some(candidate) = nodes.iter_mut().find(|other| other.node == held.node) else {
+                let Some(candidate) = nodes.iter_mut().find(|other| other.node == reserved.node)
+                else {
                     continue;
                 };
 
-                if held.admits(queue) {
-                    self.make_room(candidate, held, queue);
+                if reserved.admits(queue) {
+                    self.make_room(candidate, reserved, queue);
                     continue;
                 }
 
@@ -49,7 +50,7 @@ impl Tasks {
                     continue;
                 }
 
-                nodes.retain(|candidate| candidate.node != held.node);
+                nodes.retain(|candidate| candidate.node != reserved.node);
                 if nodes.is_empty() {
                     blocked_queues.insert(queue.clone());
                 }
@@ -59,7 +60,8 @@ impl Tasks {
         blocked_queues
     }
 
-    /// Returns the jobs that run on `node`, each with the node for whose user it works.
+    /// Returns the ids of the jobs that run on `node`, each with the user that it works for. A user
+    /// is identified by their node.
     #[must_use]
     pub fn job_users(&self, node: NodeId, active: &[ActiveReservation]) -> BTreeMap<u64, NodeId> {
         let name = Name::from_node_id(node);
@@ -73,8 +75,8 @@ impl Tasks {
                 }
 
                 // A nested job is submitted by the reserved computer, but works for the holder.
-                let user = match held_computers(active, queue).next() {
-                    Some(held) => held.holder,
+                let user = match computers_reserved_for(active, queue).next() {
+                    Some(reserved) => reserved.holder,
                     None => job.by,
                 };
                 users.insert(id, user);
@@ -84,13 +86,13 @@ impl Tasks {
         users
     }
 
-    /// Frees a reserved computer for the jobs of `queue`: adds a slot for each job of another user
-    /// that still occupies one, and disregards the CPU load.
-    fn make_room(&self, candidate: &mut TaskCandidate, held: HeldComputer, queue: &Queue) {
+    /// Lets the holder's jobs in `queue` start although other users' jobs are still running on the
+    /// reserved computer. Adds an extra slot for each of those jobs, and ignores the CPU load.
+    fn make_room(&self, candidate: &mut TaskCandidate, reserved: ReservedComputer, queue: &Queue) {
         let mut foreign_jobs: u32 = 0;
         for (other_queue, jobs) in self.open_queues() {
             let shares_slots = other_queue.is_job() && other_queue.job_class() == queue.job_class();
-            if !shares_slots || held.admits(other_queue) {
+            if !shares_slots || reserved.admits(other_queue) {
                 continue;
             }
 
@@ -111,14 +113,17 @@ impl Tasks {
 }
 
 /// Returns the computers that are reserved for the jobs of a queue, each with its holder.
-pub(super) fn held_computers(
+pub(super) fn computers_reserved_for(
     active: &[ActiveReservation],
     queue: &Queue,
-) -> impl Iterator<Item = HeldComputer> {
-    active.iter().filter_map(HeldComputer::from_reservation).filter(move |held| held.admits(queue))
+) -> impl Iterator<Item = ReservedComputer> {
+    active
+        .iter()
+        .filter_map(ReservedComputer::from_reservation)
+        .filter(move |reserved| reserved.admits(queue))
 }
 
-impl HeldComputer {
+impl ReservedComputer {
     /// Returns the reserved computer; `None` if something else is reserved.
     fn from_reservation(reservation: &ActiveReservation) -> Option<Self> {
         let ReservationTarget::Computer(node) = reservation.target else { return None };
@@ -129,8 +134,9 @@ impl HeldComputer {
     fn admits(self, queue: &Queue) -> bool {
         let Some(jobs) = queue.job() else { return false };
 
-        // A job within a job is submitted by the computer that runs its parent. A parent on this
-        // computer belongs to the holder or is left to finish, so its jobs are admitted too.
+        // When a job submits another job, the submitter is the computer that runs the parent. A
+        // parent on this computer either belongs to the holder, or started earlier and may finish.
+        // Either way it may be waiting for its children, so we must let them run.
         let has_parent_here = jobs.is_from(self.node) && queue.job_level() > 0;
         jobs.is_from(self.holder) || has_parent_here
     }

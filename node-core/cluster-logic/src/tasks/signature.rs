@@ -1,4 +1,4 @@
-//! Signatures of jobs, and the count of the starts that each signature has had on a node.
+//! Job signatures, and protection against replaying a signed job.
 //!
 //! [`Proposal::sign_jobs`](crate::cluster_state::Proposal::sign_jobs) makes the signatures, and
 //! [`Task::verified_terms`](super::Task::verified_terms) checks them. A signature alone would let
@@ -11,27 +11,30 @@ use serde::{Deserialize, Serialize};
 
 use super::TaskPayload;
 
+/// Time and nonce of a signature, which identify a signed job among those of one submitter.
+type SignedJobId = (Wall, u64);
+
 /// Proof that the submitter of a job asked for it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobSignature {
     pub terms: JobTerms,
     /// Ed25519 signature over the cluster, the job and the terms.
     pub signature: NodeSignature,
-    /// Signed step of a workflow, before values and files were filled in; `None` if the job itself
-    /// is signed.
+    /// For a workflow step, the payload as it was signed, before the results of earlier steps were
+    /// filled in. `None` if the job itself is signed.
     pub template: Option<TaskPayload>,
 }
 
-/// Use that a submitter permits of a signed job.
+/// Conditions under which the submitter allows a signed job to run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobTerms {
     /// Time of the signature, by the clock of the submitter.
     pub at: Wall,
     /// Number that distinguishes signatures with the same time.
     pub nonce: u64,
-    /// Maximum number of starts on one node; `None` for the job of a schedule.
+    /// Maximum number of starts on one node; `None` for a scheduled job, which runs repeatedly.
     pub max_starts: Option<u32>,
-    /// Names whose references a workflow replaces by values.
+    /// Names of the placeholders that a workflow may fill in with values.
     pub references: BTreeSet<String>,
     /// `true` if the job gets the files of earlier steps.
     pub takes_files: bool,
@@ -46,18 +49,21 @@ pub struct StartCount {
     pub starts: u32,
 }
 
-/// Starts of the latest jobs of each submitter on one node: an anti-replay window (RFC 4303,
-/// section 3.4.3) that compares the times of one submitter, and so needs no correct clock.
+/// Counts how often this node has started each submitter's recent jobs.
+///
+/// This is an anti-replay window (RFC 4303, section 3.4.3): we remember the newest jobs, and once
+/// the window is full, refuse anything older. A job's time is compared only with other times from
+/// the same submitter, so the clocks don't have to be correct.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct JobStarts(BTreeMap<NodeId, BTreeMap<(Wall, u64), u32>>);
+pub struct JobStarts(BTreeMap<NodeId, BTreeMap<SignedJobId, u32>>);
 
 impl JobStarts {
     /// Number of jobs that are remembered per submitter, in about a megabyte. It exceeds
     /// [`Tasks::MAX_OPEN`](super::Tasks::MAX_OPEN), so open jobs may start in any order.
     pub const CAPACITY: usize = 32_768;
 
-    /// Returns the count that one more start of a job leads to; `None` if its starts are used up,
-    /// or if it is older than all jobs of a full window. [`Self::insert`] records the count.
+    /// Checks whether a job may start once more, and returns its new count for [`Self::insert`].
+    /// Returns `None` if the job has used up its starts, or is too old for us to tell.
     #[must_use]
     pub fn next_count(&self, submitter: NodeId, terms: &JobTerms) -> Option<StartCount> {
         let job = (terms.at, terms.nonce);
@@ -82,7 +88,7 @@ impl JobStarts {
     }
 
     /// Returns the recorded starts of a job; 0 if the job is not in the window.
-    fn starts(&self, submitter: NodeId, job: (Wall, u64)) -> u32 {
+    fn starts(&self, submitter: NodeId, job: SignedJobId) -> u32 {
         let Some(window) = self.0.get(&submitter) else { return 0 };
         window.get(&job).copied().unwrap_or(0)
     }
@@ -97,7 +103,8 @@ impl JobStarts {
         }
     }
 
-    /// Returns the count that the job of `count` has without its latest start.
+    /// Returns the job's recorded count minus one. Used to take back a start when the program did
+    /// not begin after all.
     #[must_use]
     pub fn previous_count(&self, count: StartCount) -> StartCount {
         let starts = self.starts(count.submitter, count.job);

@@ -2,8 +2,8 @@
 //!
 //! [`Tasks`] stores the tasks, and indexes them by queue and by deadline. A task is *open* while it
 //! waits or runs. After its end it is *retained*, so that its result can be read, until it is
-//! *evicted* to keep the state bounded (W5). This file maintains the indexes and the sizes; the
-//! commands that change tasks are in `apply.rs`.
+//! *evicted* to keep the state bounded (invariant W5 in `tasks`). This file maintains the indexes
+//! and the sizes; the commands that change tasks are in `apply.rs`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -29,23 +29,26 @@ pub struct Tasks {
     ended_by_queue: BTreeMap<Queue, EndedTasks>,
     /// Number of retained ended tasks.
     ended_count: usize,
-    /// Bytes of open tasks, and of retained ended tasks.
+    /// Total sizes in bytes, as `(open tasks, retained tasks)`.
     pub(super) bytes: (usize, usize),
+    /// Statistics of each agent.
     pub(super) records: BTreeMap<Name, TaskRecord>,
     /// Default strategy.
     pub(super) strategy: StrategyKind,
     /// Strategies of the queues that have their own.
     pub(super) queue_strategies: BTreeMap<Queue, StrategyKind>,
-    /// Highest id that each node has entered from its overlay; see `overlay_tasks.rs`.
+    /// For each node, the highest id among the tasks that it accepted without a majority and has
+    /// since merged into the log; see `overlay_tasks.rs`.
     pub(super) last_overlay_ids: BTreeMap<NodeId, u64>,
 }
 
 /// Retained ended tasks of a queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct EndedTasks {
-    /// Task ids in the order of their ends.
+    /// Task ids in the order in which the tasks ended.
     tasks: VecDeque<u64>,
-    /// Number of leading tasks whose results were evicted.
+    /// Number of tasks at the front of `tasks` that no longer have a result. The next search for a
+    /// result to evict starts there.
     evicted_count: usize,
     /// Size of all tasks in bytes.
     bytes: usize,
@@ -125,7 +128,7 @@ impl Tasks {
         self.get(id).filter(|task| !task.is_over())
     }
 
-    /// Returns the id of the next accepted task.
+    /// Returns the id that the next task will get.
     #[must_use]
     pub fn next_id(&self) -> u64 {
         self.last + 1
@@ -171,11 +174,12 @@ impl Tasks {
 
     /// Iterates over the open tasks whose deadline has passed at `clock`.
     pub fn expired(&self, clock: u64) -> impl Iterator<Item = u64> {
-        self.expiries.range(..(clock.saturating_add(1), 0)).map(|(_, id)| *id)
+        // Entries are `(deadline, id)`, so this bound covers every deadline up to `clock`.
+        let first_unexpired = (clock.saturating_add(1), 0);
+        self.expiries.range(..first_unexpired).map(|(_, id)| *id)
     }
 
-    /// Iterates over the deadlines of open tasks by the Raft clock, the earliest first, with the
-    /// task ids.
+    /// Iterates over `(deadline, task id)` for the open tasks that have a deadline, earliest first.
     pub fn expiries(&self) -> impl Iterator<Item = (u64, u64)> {
         self.expiries.iter().copied()
     }
@@ -257,8 +261,8 @@ impl Tasks {
         }
     }
 
-    /// Ends an open task. Unless the task was completed, the held payment is returned; the caller
-    /// pays for a completed task.
+    /// Ends an open task. If it is a paid task that was not completed, its credits are refunded.
+    /// For a completed task, the caller takes care of the payment.
     pub(super) fn end(
         &mut self,
         id: u64,
@@ -272,6 +276,8 @@ impl Tasks {
         debug_assert!(!task.is_over(), "W2: task {id} ends twice");
 
         if matches!(ending, TaskEnd::Done { .. }) {
+            // The program has finished, so a schedule's next run need not wait for a lease to
+            // expire.
             task.held_until = 0;
         } else {
             task.prices.clear();
@@ -288,8 +294,8 @@ impl Tasks {
 
         task.state = TaskState::Ended { ending, agent, at };
 
-        // An ended call no longer needs its parameters. A job keeps its specification for lists of
-        // jobs.
+        // Drop the data that only further attempts would need. A job keeps its specification,
+        // because job lists show it.
         if let TaskPayload::Call { params, .. } = &mut task.spec.payload {
             params.clear();
         }
@@ -316,21 +322,21 @@ impl Tasks {
         while let Some(history) = self.ended_by_queue.get(queue)
             && history.bytes > Self::MAX_RETAINED_BYTES
         {
-            self.drop_oldest(queue);
+            self.evict_result_or_task(queue);
         }
         while let Some(history) = self.ended_by_queue.get(queue)
             && history.tasks.len() > Self::MAX_ENDED
         {
-            self.drop_task(queue);
+            self.evict_oldest_task(queue);
         }
 
         while self.ended_bytes() > Self::FULL_QUEUES * Self::MAX_RETAINED_BYTES {
             let Some(largest) = self.largest_queue(|history| history.bytes) else { return };
-            self.drop_oldest(&largest);
+            self.evict_result_or_task(&largest);
         }
         while self.ended_count > Self::FULL_QUEUES * Self::MAX_ENDED {
             let Some(largest) = self.largest_queue(|history| history.tasks.len()) else { return };
-            self.drop_task(&largest);
+            self.evict_oldest_task(&largest);
         }
     }
 
@@ -341,14 +347,14 @@ impl Tasks {
     }
 
     /// Evicts the oldest result of a queue, or the oldest task if no result is left.
-    fn drop_oldest(&mut self, queue: &Queue) {
-        if !self.drop_result(queue) {
-            self.drop_task(queue);
+    fn evict_result_or_task(&mut self, queue: &Queue) {
+        if !self.evict_oldest_result(queue) {
+            self.evict_oldest_task(queue);
         }
     }
 
     /// Evicts the oldest result of a queue; returns `false` if no result is left.
-    fn drop_result(&mut self, queue: &Queue) -> bool {
+    fn evict_oldest_result(&mut self, queue: &Queue) -> bool {
         let Some(history) = self.ended_by_queue.get_mut(queue) else { return false };
 
         // Only completed tasks have a result, so the loop passes over all other tasks.
@@ -370,7 +376,7 @@ impl Tasks {
     }
 
     /// Evicts the oldest task of a queue.
-    fn drop_task(&mut self, queue: &Queue) {
+    fn evict_oldest_task(&mut self, queue: &Queue) {
         let Some(history) = self.ended_by_queue.get_mut(queue) else { return };
 
         // `evicted_count` is a position in the history, which is about to lose its first task.
@@ -389,8 +395,8 @@ impl Tasks {
         }
     }
 
-    /// Returns the statistics of an agent; at the limit, the agent idle for the longest time is
-    /// evicted.
+    /// Returns the statistics of an agent, and creates them if needed. If the table is full, the
+    /// agent that has been idle for the longest time is evicted to make room.
     pub(super) fn record_mut(&mut self, agent: &Name) -> &mut TaskRecord {
         let needs_room =
             self.records.len() >= Self::MAX_AGENTS && !self.records.contains_key(agent);

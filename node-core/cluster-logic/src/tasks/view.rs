@@ -40,7 +40,7 @@ pub enum TaskPhase {
     Cancelled,
 }
 
-/// Task.
+/// Task as the panel and the command line show it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
 pub struct TaskView {
@@ -65,7 +65,7 @@ pub struct TaskView {
     pub attempts: u32,
     /// Submitting node.
     pub by: NodeId,
-    /// Submitting session, if stated.
+    /// Client session that submitted the task, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub session: Option<Name>,
     /// Time of the submission, by the clock of that node.
@@ -103,9 +103,9 @@ pub struct TaskPage {
 /// Result of waiting for tasks.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 pub struct TasksWaited {
-    /// Open and retained tasks, in the requested order.
+    /// Tasks that are still stored, in the requested order.
     pub tasks: Vec<TaskView>,
-    /// Ids of ended tasks that were evicted.
+    /// Ids of tasks that have ended, and have since been dropped to save space.
     pub evicted: Vec<u64>,
 }
 
@@ -120,7 +120,7 @@ pub struct TaskFilter {
     pub limit: usize,
 }
 
-/// Queue.
+/// Summary of one queue.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
 pub struct QueueView {
@@ -160,7 +160,7 @@ pub enum Stuck {
     Reserved,
 }
 
-/// Agent with past, current or possible tasks.
+/// Load and statistics of an agent that has had tasks, or could take some.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[ts(optional_fields)]
 pub struct AgentLoadView {
@@ -169,7 +169,7 @@ pub struct AgentLoadView {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub node: Option<NodeId>,
     pub in_flight: u32,
-    /// Latency per task in microseconds, as peak EWMA; absent before the first completed task.
+    /// Recent latency per task in microseconds; absent before the first completed task.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub latency_us: Option<u64>,
     pub assigned: u64,
@@ -179,16 +179,16 @@ pub struct AgentLoadView {
     pub failed: u64,
     /// `true` if the agent gets no more tasks for now.
     pub overloaded: bool,
-    /// Mean time between two ends of tasks under load, in microseconds; absent before the first.
+    /// Mean busy time per task in microseconds; absent until an attempt has ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pace_us: Option<u64>,
-    /// Ask for the next task in an auction, in thousandths of a credit, rounded up. Absent before
-    /// the first task, or if the node accepts no work by auction.
+    /// Price that the agent asks for its next task, in thousandths of a credit, rounded up. Absent
+    /// before the first task, or if the node accepts no work by auction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ask_thousandths: Option<u64>,
 }
 
-/// Distribution of tasks.
+/// Overview of how tasks are distributed over queues and agents.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct BalancerView {
     /// Default selection strategy.
@@ -426,15 +426,22 @@ impl Tasks {
         let first_id = self.open_tasks_of(queue)?.waiting().next()?;
         let first_task = self.get(first_id)?;
 
-        // Another node may dispatch this queue, so the selection is tried on a temporary pool.
-        let mut pool = Pool::new(self.strategy(queue), limits.for_queue(queue));
+        // The real pool is on the node that dispatches this queue, which may not be us. So we build
+        // a temporary pool in the same way as `Dispatcher::refresh_pool`, and try a selection.
+        let limits = limits.for_queue(queue);
+        let mut pool = Pool::new(self.strategy(queue), limits);
         let other_class_jobs = self.jobs_of_other_classes(queue);
         for candidate in agents {
-            let other_jobs = other_class_jobs.get(&candidate.agent).copied().unwrap_or(0);
-            pool.set(&candidate.agent, worker(self, clock, candidate).with_extra_room(other_jobs));
+            let mut worker = worker(self, clock, candidate);
+            if let Some(&other_jobs) = other_class_jobs.get(&candidate.agent) {
+                worker = worker.with_extra_room(other_jobs).within_cpu_limit(limits);
+            }
+            pool.set(&candidate.agent, worker);
         }
 
-        let selection = select_agent(&mut pool, &mut RandomSource::new(0), first_task);
+        // Any seed will do: we only want to know whether an agent is found, not which one.
+        let mut random = RandomSource::new(0);
+        let selection = select_agent(&mut pool, &mut random, first_task);
         selection.err().map(Stuck::from)
     }
 
@@ -467,7 +474,7 @@ impl Tasks {
         loads.into_values().collect()
     }
 
-    /// Returns the part of an agent's load that follows from the log, without any data of its node.
+    /// Returns an agent's statistics from the log. The fields that depend on its node stay empty.
     fn recorded_load(&self, clock: u64, agent: &Name) -> AgentLoadView {
         let record = self.record(agent);
         AgentLoadView {

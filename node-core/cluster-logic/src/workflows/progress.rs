@@ -3,7 +3,7 @@
 //! All of this runs while a log entry is applied, so every node takes the same decisions. A step
 //! runs as one *part*, or as one part per element of its list, and each part has one task at a
 //! time. A part *has an effect* if its task did its work or may have done it. When the workflow
-//! stops, exactly those parts run the undo of their step (E3).
+//! stops, exactly those parts run their step's undo task (invariant E3 in `workflows`).
 
 use covey_types::{
     ContentId,
@@ -26,20 +26,20 @@ pub(super) struct TaskWriter<'t> {
     /// Context of the entry, with the owner of the workflow as the proposer.
     pub(super) context: ApplyContext,
     pub(super) tasks: &'t mut Tasks,
-    /// Tasks that were submitted.
+    /// Ids of the tasks submitted through this writer.
     pub(super) submitted: Vec<u64>,
 }
 
 /// Treatment of the tasks that have already begun when a workflow stops.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum StopMode {
-    /// They run to their end, so that it is known whether they had an effect.
+    /// They run to their end, so that we know whether there is anything to undo.
     LetFinish,
     /// They are cancelled, like the tasks that have not begun.
     CancelAll,
 }
 
-/// Decision about a waiting step whose needs have ended.
+/// What to do with a waiting step once all its dependencies have ended.
 #[derive(Clone, Copy)]
 enum StepDecision {
     Run,
@@ -53,15 +53,16 @@ struct PartId {
     index: usize,
 }
 
-/// Outcome of the task of a part.
+/// Outcome of a part's task.
 struct PartEnd {
     failure: Option<Excerpt>,
     /// `true` if the task had its effect, or may have had it.
     has_effect: bool,
-    /// `true` if another task may follow a failure.
+    /// `true` if this kind of failure may be retried, provided that the step has retries left.
     may_repeat: bool,
     /// Result as JSON.
     value: Option<String>,
+    /// Output files, if the task was a job.
     files: Option<ContentId>,
 }
 
@@ -91,10 +92,13 @@ impl TaskWriter<'_> {
         self.tasks.get(id).is_some_and(|task| task.attempt > 0)
     }
 
-    fn cancel(&mut self, tasks: Vec<u64>) {
-        // Cancelling cannot fail: the tasks exist, and their number is within the limit of a
-        // submission.
-        let _ = self.tasks.apply(self.context, TaskCommand::Cancel(tasks), &mut Vec::new());
+    fn cancel(&mut self, tasks: &[u64]) {
+        for batch in tasks.chunks(Tasks::MAX_SUBMISSION) {
+            // Workflow tasks are unpaid, so there is nothing to refund and this list stays empty.
+            let mut bills = Vec::new();
+            // Cancelling cannot fail: the tasks exist, and the batch is within the size limit.
+            let _ = self.tasks.apply(self.context, TaskCommand::Cancel(batch.to_vec()), &mut bills);
+        }
     }
 }
 
@@ -110,23 +114,30 @@ impl PartEnd {
         }
     }
 
-    /// Returns the outcome of a finished task. A program or agent that reports a failure has had no
-    /// effect. A program or agent that was lost or killed may have had an effect.
+    /// Returns the outcome of a finished task.
+    ///
+    /// If a program or agent itself reports a failure, we assume that it left nothing to undo. If
+    /// it was lost or killed, we cannot know how far it got, so we assume that it had its effect.
     fn from_task(task: &Task) -> Self {
         let has_lost_attempts = task.failures > 0;
         let (has_effect, may_repeat) = match &task.state {
             TaskState::Ended { ending: TaskEnd::Done { .. }, .. } => {
                 let reports_failure = matches!(task.exit(), Some(JobExit::Code(code)) if code != 0);
-                (has_lost_attempts || !reports_failure, true)
+                let may_repeat = true;
+                (has_lost_attempts || !reports_failure, may_repeat)
             }
             TaskState::Ended { ending: TaskEnd::Failed(failure), .. } => {
-                // A result that is too long means that the work itself was done.
+                // If only the result was too long, the work was done and must not be repeated.
                 let is_done = *failure == TaskFailure::ResultTooLong;
                 (has_lost_attempts || is_done, !is_done)
             }
             TaskState::Ended { ending: TaskEnd::Expired | TaskEnd::Cancelled, .. }
             | TaskState::Queued { .. }
-            | TaskState::Running { .. } => (task.attempt > 0, false),
+            | TaskState::Running { .. } => {
+                let has_begun = task.attempt > 0;
+                let may_repeat = false;
+                (has_begun, may_repeat)
+            }
         };
 
         Self {
@@ -139,7 +150,8 @@ impl PartEnd {
     }
 }
 
-/// Returns the result of a completed task as JSON, in the form that references address.
+/// Returns the result of a completed task as JSON. For a job, this is the object behind references
+/// such as `${build.exit}` and `${build.stdout}`.
 fn task_result(task: &Task) -> Option<String> {
     let TaskState::Ended { ending: TaskEnd::Done { value: Some(value) }, .. } = &task.state else {
         return None;
@@ -162,7 +174,7 @@ fn task_result(task: &Task) -> Option<String> {
 }
 
 impl Workflow {
-    /// Maximum number of parts of all steps: as many tasks as a submission contains.
+    /// Maximum number of parts in all steps together, which equals the limit for one submission.
     pub const MAX_PARTS: usize = Tasks::MAX_SUBMISSION;
 
     /// Advances the workflow until it has to wait for a task. Returns `false` if a task could not
@@ -193,7 +205,7 @@ impl Workflow {
 
     /// Records the end of a task.
     pub(super) fn end_task(&mut self, id: u64, tasks: &mut TaskWriter<'_>) {
-        // No part runs the task any more if the workflow itself has cancelled it.
+        // If the workflow cancelled the task itself, `stop` has already ended its part.
         let Some(part) = self.part_running(id) else { return };
 
         let end = match tasks.tasks.get(id) {
@@ -228,7 +240,8 @@ impl Workflow {
                     continue;
                 }
 
-                // An interrupted task may have had its effect, and its program needs time to end.
+                // An interrupted task may have had its effect. We delay the undo, so that it does
+                // not run while the cancelled program is still shutting down.
                 if has_begun {
                     part.has_effect = true;
                     self.undo_not_before = tasks.context.clock.saturating_add(UNDO_DELAY_NANOS);
@@ -243,9 +256,9 @@ impl Workflow {
         }
 
         if !tasks_to_cancel.is_empty() {
-            tasks.cancel(tasks_to_cancel);
+            tasks.cancel(&tasks_to_cancel);
         }
-        self.end_steps();
+        self.end_completed_steps();
     }
 
     /// Returns the parts whose next task is to be submitted.
@@ -275,14 +288,15 @@ impl Workflow {
         None
     }
 
-    /// Begins or skips the steps whose needs have ended, and ends the workflow after the last one.
+    /// Begins or skips each step whose dependencies have ended. If that leaves no step waiting or
+    /// running, ends the workflow.
     fn begin_steps(&mut self, tasks: &mut TaskWriter<'_>) {
         while let Some((name, decision)) = self.next_step() {
             match decision {
                 StepDecision::Run => self.begin_step(&name, tasks),
                 StepDecision::Skip => {
                     self.set_step(&name, StepState::Skipped, Vec::new());
-                    self.end_steps();
+                    self.end_completed_steps();
                 }
             }
         }
@@ -302,12 +316,13 @@ impl Workflow {
                 self.set_step(name, StepState::Running, parts);
 
                 // A step whose list is empty has no parts, and thus ends at once.
-                self.end_steps();
+                self.end_completed_steps();
             }
             Err(reason) => {
                 // The list is invalid. A single failed part lets the step fail like any other.
                 self.set_step(name, StepState::Running, vec![StepPart::default()]);
-                self.end_part(name, 0, PartEnd::rejected(&reason), tasks);
+                let part_index = 0;
+                self.end_part(name, part_index, PartEnd::rejected(&reason), tasks);
             }
         }
     }
@@ -319,7 +334,7 @@ impl Workflow {
         }
     }
 
-    /// Returns the name of a waiting step whose needs have ended, with the decision about it.
+    /// Finds a waiting step whose dependencies have ended, and decides whether it runs.
     fn next_step(&self) -> Option<(String, StepDecision)> {
         for (name, step) in &self.steps {
             if step.state == StepState::Waiting
@@ -332,7 +347,7 @@ impl Workflow {
         None
     }
 
-    /// Decides whether a step runs; `None` before all steps that it needs have ended (E2).
+    /// Decides whether a step runs or is skipped; `None` while any dependency has not ended.
     fn decide_step(&self, name: &str, step: &StepRun) -> Option<StepDecision> {
         let condition = self.plan.steps.get(name).and_then(|plan| plan.condition.as_ref());
         let handled_step = condition.and_then(StepCondition::handled_step);
@@ -356,7 +371,8 @@ impl Workflow {
             }
         }
 
-        // One dependency that ran is enough, so that a step can follow alternative branches.
+        // A step may follow two alternative branches, one of which is always skipped. So skipped
+        // dependencies cause us to skip this step only if no dependency ran at all.
         let were_all_skipped = has_skipped_need && !has_executed_need;
         if has_unhandled_failure || were_all_skipped {
             return Some(StepDecision::Skip);
@@ -380,7 +396,9 @@ impl Workflow {
 
     /// Returns the text that a condition compares. A reference without a value counts as empty.
     fn text_of(&self, reference: &str) -> String {
-        let values = ReferencedValues::new(self, None, Self::MAX_VALUES_BYTES);
+        // A condition applies to the step as a whole, so it has no `${item}`.
+        let current_part = None;
+        let values = ReferencedValues::new(self, current_part, Self::MAX_VALUES_BYTES);
         match values.find(reference) {
             Ok(Some(value)) => value.to_text(),
             Ok(None) | Err(_) => String::new(),
@@ -407,7 +425,8 @@ impl Workflow {
             .collect())
     }
 
-    /// Submits the next task of a part. Returns `false` if the task table is full.
+    /// Submits a part's next task. Returns `false` only if the task table is full, and the caller
+    /// has to try again later. Any other error is recorded as a failure of the part.
     fn submit(&mut self, name: &str, index: usize, tasks: &mut TaskWriter<'_>) -> bool {
         let Some(step) = self.steps.get(name) else { return true };
         let Some(part) = step.parts.get(index) else { return true };
@@ -445,7 +464,7 @@ impl Workflow {
         true
     }
 
-    /// Records the end of the task of a part, or of its undo. After a failure the part is retried
+    /// Records that a part's task or its undo task has ended. After a failure the part is retried
     /// if it has retries left; otherwise the workflow stops, unless a step handles the failure.
     fn end_part(&mut self, name: &str, index: usize, end: PartEnd, tasks: &mut TaskWriter<'_>) {
         let retries = self.plan.steps.get(name).map_or(0, |step| step.retries);
@@ -470,8 +489,8 @@ impl Workflow {
             return;
         }
 
-        // The workflow keeps its own copy of a value that is needed later, because the results of
-        // tasks are evicted. If the copy does not fit, the part fails.
+        // The task table drops old results, so the workflow keeps its own copy of any result that
+        // it needs later. If the copy does not fit, the part fails.
         if !is_undo {
             part.files = files;
             part.value = if step.is_used { value } else { None };
@@ -487,14 +506,14 @@ impl Workflow {
 
         let Some(failure) = failure else {
             part.phase = PartPhase::Done;
-            self.end_steps();
+            self.end_completed_steps();
             return;
         };
 
         let reason = format!("step {name}: {}", failure.as_str());
         part.phase = PartPhase::Failed;
         step.reason = Some(failure);
-        self.end_steps();
+        self.end_completed_steps();
 
         if self.phase == WorkflowPhase::Running && !self.plan.handles_failure(name) {
             self.stop(&reason, StopMode::LetFinish, tasks);
@@ -502,7 +521,7 @@ impl Workflow {
     }
 
     /// Ends the steps whose parts have ended.
-    fn end_steps(&mut self) {
+    fn end_completed_steps(&mut self) {
         let mut order = self.steps.values().map(|step| step.order).max().unwrap_or_default();
 
         for step in self.steps.values_mut().filter(|step| step.is_complete()) {
@@ -514,15 +533,15 @@ impl Workflow {
                 let has_failed = step.parts.iter().any(|part| part.phase == PartPhase::Failed);
                 step.state = if has_failed { StepState::Failed } else { StepState::Done };
 
-                // Steps are numbered as they end, so that they can be undone in reverse (E3).
+                // Steps are numbered as they end, so that they can be undone in reverse order.
                 order += 1;
                 step.order = order;
             }
         }
     }
 
-    /// Once nothing runs, begins the undo of the next step: of all steps that have an effect to
-    /// undo, the step that ended last. Ends the workflow if no such step is left.
+    /// Begins to undo the next step, once nothing is running. Steps are undone one at a time,
+    /// starting with the step that ended last. Ends the workflow if nothing is left to undo.
     fn begin_undo(&mut self, clock: u64) {
         if self.steps.values().any(StepRun::is_in_progress) {
             return;
@@ -541,6 +560,7 @@ impl Workflow {
         step.state = StepState::Undoing;
         for part in step.parts.iter_mut().filter(|part| part.has_effect) {
             part.phase = PartPhase::Ready;
+            // The undo gets its own full set of retries.
             part.tries = 0;
         }
     }
@@ -550,7 +570,7 @@ impl Workflow {
         self.phase = phase;
         self.ended = Some(clock);
 
-        // Effects that remain need the attention of a person, so the reason names their steps.
+        // If an undo has failed, a person has to clean up. Tell them which steps are affected.
         let not_undone: Vec<&str> = self
             .steps
             .iter()
@@ -580,7 +600,7 @@ fn needs_undo(plan: &WorkflowPlan, name: &str, step: &StepRun) -> bool {
     has_ended && has_undo && step.parts.iter().any(|part| part.has_effect)
 }
 
-/// Returns the delay before the next task of a part that has had `tries` tasks.
+/// Returns how long a part waits before its next try, after `tries` earlier ones.
 fn retry_delay_nanos(tries: u32) -> u64 {
     if tries == 0 {
         return 0;

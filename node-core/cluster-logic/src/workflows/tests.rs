@@ -149,6 +149,25 @@ fn cancelled_workflow_ends_its_tasks_and_frees_its_name() {
 }
 
 #[test]
+fn cancelled_workflow_ends_more_tasks_than_fit_in_one_submission() {
+    let each = Some(r#""${list.stdout}""#.into());
+    let after_list = || StepPlan { needs: ["list".into()].into(), ..step("true") };
+    let mut log = Log::start(vec![
+        ("list", step("ls")),
+        ("many", StepPlan { each, ..step("gzip ${item}") }),
+        ("one", after_list()),
+        ("two", after_list()),
+    ]);
+    let items = "x\n".repeat(Tasks::MAX_SUBMISSION - 1);
+    log.complete_task(1, &json!({ "exit": { "code": 0 }, "stdout": items }));
+    assert_eq!(log.state.tasks().next_id(), 1_003, "1,001 tasks are open");
+
+    log.apply(WorkflowCommand::Cancel { name: name() }).unwrap();
+
+    assert!(log.state.tasks().get(1_002).unwrap().is_over());
+}
+
+#[test]
 fn workflow_is_withdrawn_by_its_starter_alone() {
     let mut log = Log::start(vec![("a", step("a"))]);
     let withdraw = || WorkflowCommand::Withdraw { name: name() };

@@ -40,12 +40,12 @@ pub struct Workflow {
     /// Raft clock at the end.
     pub(super) ended: Option<u64>,
     pub(super) phase: WorkflowPhase,
-    /// Reason why the effects are undone.
+    /// Reason why the workflow was stopped: a step's failure, or a cancellation.
     pub(super) reason: Option<Excerpt>,
     /// Plan; empty after the end.
     pub(super) plan: WorkflowPlan,
     pub(super) steps: BTreeMap<String, StepRun>,
-    /// Size of all kept values in bytes.
+    /// Size in bytes of the results and list elements that are stored in `steps`.
     pub(super) bytes: usize,
     /// Raft clock before which no effect is undone, because stopped programs may still be running.
     pub(super) undo_not_before: u64,
@@ -59,7 +59,7 @@ pub enum WorkflowPhase {
     Running,
     /// After a failure or a cancellation: once the running steps have ended, effects are undone.
     Undoing,
-    /// All steps have ended, without a failure that no step handles.
+    /// All steps have ended, and any failure was handled by another step.
     Done,
     /// Failed or cancelled.
     Failed,
@@ -94,13 +94,13 @@ pub(super) struct StepRun {
     pub(super) layer: u32,
     /// Steps that end before this one begins.
     pub(super) needs: BTreeSet<String>,
-    /// `true` if other steps, or the undo, use the values.
+    /// `true` if another step or an undo refers to this step's result, which must then be kept.
     pub(super) is_used: bool,
     /// Position of the step in the order in which steps ended, from 1; zero before its end.
     pub(super) order: usize,
     /// Latest failure.
     pub(super) reason: Option<Excerpt>,
-    /// Runs of the step: one, or one for each element of a list.
+    /// One part, or one for each element of the step's list.
     pub(super) parts: Vec<StepPart>,
 }
 
@@ -112,13 +112,13 @@ pub(super) struct StepPart {
     pub(super) task: Option<u64>,
     /// Number of tasks submitted so far. The count restarts for the undo.
     pub(super) tries: u32,
-    /// `true` if a task had its effect, or may have had it.
+    /// `true` if a task has done its work or may have done it, so that there is something to undo.
     pub(super) has_effect: bool,
     /// Element of the list as JSON.
     pub(super) item: Option<String>,
-    /// Result as JSON, if used.
+    /// Result as JSON; kept only if something refers to it.
     pub(super) value: Option<String>,
-    /// Files of the job.
+    /// Output files, if the task was a job.
     pub(super) files: Option<ContentId>,
 }
 
@@ -133,10 +133,11 @@ pub(super) enum PartPhase {
     Failed,
 }
 
-/// Values to which the texts of a step refer.
+/// Looks up the values of references such as `${build.stdout}`.
 ///
-/// Every node fills in the texts while it applies an entry. Work and memory therefore have bounds,
-/// however often a text refers to a large value.
+/// This runs on every node while it applies a log entry, so a plan that refers to a large value a
+/// thousand times must not stall the cluster. We parse each value only once, and limit the total
+/// size of what we return.
 #[derive(Debug)]
 pub(super) struct ReferencedValues<'w> {
     workflow: &'w Workflow,
@@ -149,14 +150,14 @@ pub(super) struct ReferencedValues<'w> {
     remaining_bytes: Cell<usize>,
 }
 
-/// Parsed value of a step.
+/// Parsed result of a step. A `None` inside means that a part has no result, or invalid JSON.
 #[derive(Debug)]
 enum StepValue {
-    /// The step did not run: each part of its value is `null`.
+    /// The step did not run, so every reference to it yields `null`.
     Skipped,
-    /// Value of the only run.
+    /// Result of the only part.
     Single(Option<ExactValue>),
-    /// Values of the runs for the elements of a list.
+    /// Result of each part, for a step with a list.
     List(Vec<Option<ExactValue>>),
 }
 
@@ -183,7 +184,7 @@ impl StepRun {
         matches!(self.state, StepState::Running | StepState::Undoing)
     }
 
-    /// Returns `true` for a step in progress whose parts have all ended.
+    /// Returns `true` if all parts have ended, but the step's own state has not been updated yet.
     pub(super) fn is_complete(&self) -> bool {
         self.is_in_progress() && self.parts.iter().all(StepPart::has_ended)
     }
@@ -206,8 +207,8 @@ impl StepPart {
 }
 
 impl StepValue {
-    /// Returns the value at `path`; for a step with a list, the list of the values of all runs.
-    /// Returns `None` if any run has nothing at that path.
+    /// Returns the value at `path`. For a step with a list, returns a list with one such value per
+    /// part. Returns `None` if any part has nothing at that path.
     fn select(&self, path: &str) -> Option<ExactValue> {
         match self {
             Self::Skipped => Some(ExactValue::Null),
@@ -224,8 +225,9 @@ impl StepValue {
 }
 
 impl Workflow {
-    /// Maximum total size in bytes of the values that later steps of a workflow use. The values of
-    /// fifty workflows thus take as much of a Raft snapshot as all open tasks.
+    /// Maximum total size in bytes of the values that a workflow keeps for its later steps. With
+    /// the maximum of fifty workflows, these take about as much of a Raft snapshot as open tasks
+    /// may.
     pub const MAX_VALUES_BYTES: usize = 128 << 10;
 
     pub(super) fn new(
@@ -260,12 +262,15 @@ impl Workflow {
     }
 
     /// Returns the elements for which a step runs, each as JSON; `None` for a step without a list.
+    /// Fails with a message for the user if `each` does not evaluate to a list.
     pub(super) fn items(&self, name: &str) -> Result<Option<Vec<String>>, String> {
         let Some(step) = self.plan.steps.get(name) else { return Ok(None) };
         let Some(each) = &step.each else { return Ok(None) };
 
         let template = ExactValue::parse(each).map_err(|error| error.to_string())?;
-        let values = ReferencedValues::new(self, None, Self::MAX_VALUES_BYTES);
+        // The parts don't exist yet: they are created from this list.
+        let current_part = None;
+        let values = ReferencedValues::new(self, current_part, Self::MAX_VALUES_BYTES);
         let list = fill(&template, &|reference: &str| values.find(reference))?;
 
         let items = match list {
@@ -316,7 +321,8 @@ impl Workflow {
             }
         }
 
-        // The signature covers the template, so the node that runs the job needs it to verify.
+        // The submitter signed the task before its references were filled in. We attach that
+        // original, so that the node that runs the job can still verify the signature.
         if let Some(signature) = &mut task.signature
             && task.payload != template.payload
         {
@@ -343,7 +349,10 @@ impl<'w> ReferencedValues<'w> {
         }
     }
 
-    /// Returns the value of a reference; `None` if no step has the name.
+    /// Returns the value of a reference.
+    ///
+    /// Returns `Ok(None)` if the reference names no step, and so may be a shell variable. Fails
+    /// with a message for the user if the step has no such value, or if the size limit is reached.
     pub(super) fn find(&self, reference: &str) -> Result<Option<ExactValue>, String> {
         let (name, path) = split(reference);
 

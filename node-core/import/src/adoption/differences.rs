@@ -1,7 +1,8 @@
 //! Settings in which a planned service differs from the container that Compose created for it.
 //!
-//! Each difference becomes a sentence that tells the person what the adoption will change. The
-//! sentences name variables but never their values, which may be secret.
+//! When Covey *adopts* a running Compose project, it replaces the containers with new ones made
+//! from the compose file. Each difference becomes a sentence that tells the user what will change.
+//! The sentences name variables but never their values, which may be secret.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +19,8 @@ const ENGINE_VARIABLES: [&str; 5] = ["HOME", "HOSTNAME", "PATH", "TERM", "contai
 #[derive(Debug, Default)]
 pub(super) struct Differences {
     pub(super) sentences: Vec<String>,
-    /// `true` if a setting differs that a missing variable of the file could explain.
+    /// `true` if variables, labels, the command or ports differ. The cause may be a `${VARIABLE}`
+    /// that was set when Compose ran, and that this import lacks.
     pub(super) has_other_values: bool,
 }
 
@@ -35,9 +37,17 @@ pub(super) fn between(
     let has_other_values = !changes.is_empty();
 
     if service.network == ServiceNetwork::Project {
-        let networks: BTreeSet<_> =
-            service.endpoints().into_iter().map(|(key, _)| project.network_name("", key)).collect();
-        changes.extend(listed("leaves the network", container.networks.difference(&networks)));
+        // The prefix is only a fallback for projects without a Compose name.
+        let no_prefix = "";
+        let networks: BTreeSet<_> = service
+            .endpoints()
+            .into_iter()
+            .map(|(key, _)| project.network_name(no_prefix, key))
+            .collect();
+        changes.extend(phrase_with_list(
+            "leaves the network",
+            container.networks.difference(&networks),
+        ));
     }
 
     for Mount { source, target, .. } in service.volumes.iter().map(|text| Mount::parse(text)) {
@@ -56,8 +66,8 @@ pub(super) fn between(
     Differences { sentences, has_other_values }
 }
 
-/// Describes the changes that a missing variable of the file could explain: changes of variables,
-/// labels, the command and ports.
+/// Describes the changes to variables, labels, the command and ports. These are the settings that
+/// can differ merely because a `${VARIABLE}` in the file is unset.
 fn changed_values(
     service: &ProjectService,
     secrets: &[ImportedSecret],
@@ -66,22 +76,22 @@ fn changed_values(
     let mut changes = Vec::new();
 
     let variables = changed_variables(service, secrets, container);
-    changes.extend(listed("gets the file's values of", &variables));
+    changes.extend(phrase_with_list("gets the file's values of", &variables));
 
     let labels = service
         .labels
         .iter()
         .filter(|&(key, value)| container.labels.get(key) != Some(value))
         .map(|(key, _)| key);
-    changes.extend(listed("gets the file's labels", labels));
+    changes.extend(phrase_with_list("gets the file's labels", labels));
 
     if !service.command.is_empty() && service.command != container.command {
         changes.push("gets the file's command, which differs".to_owned());
     }
 
     let ports = fixed_ports(service);
-    changes.extend(listed("no longer publishes", container.ports.difference(&ports)));
-    changes.extend(listed("also publishes", ports.difference(&container.ports)));
+    changes.extend(phrase_with_list("no longer publishes", container.ports.difference(&ports)));
+    changes.extend(phrase_with_list("also publishes", ports.difference(&container.ports)));
 
     changes
 }
@@ -99,7 +109,7 @@ fn changed_variables(
         planned.insert(secret.name.variable().to_owned(), secret.value.reveal().to_owned());
     }
 
-    // Variables that only the engine has added are no difference.
+    // The engine adds some variables by itself. Don't report those as removed.
     let mut actual = container.env.clone();
     actual
         .retain(|name, _| planned.contains_key(name) || !ENGINE_VARIABLES.contains(&name.as_str()));
@@ -126,7 +136,10 @@ fn fixed_ports(service: &ProjectService) -> BTreeSet<String> {
 }
 
 /// Returns `phrase` followed by the items; `None` without items.
-fn listed(phrase: &str, items: impl IntoIterator<Item = impl AsRef<str>>) -> Option<String> {
+fn phrase_with_list(
+    phrase: &str,
+    items: impl IntoIterator<Item = impl AsRef<str>>,
+) -> Option<String> {
     let items: Vec<String> = items.into_iter().map(|item| item.as_ref().to_owned()).collect();
     if items.is_empty() {
         return None;

@@ -21,7 +21,7 @@ use crate::{
     variables::Variables,
 };
 
-/// Variable of the secret with the key, in the scope of its agent.
+/// Last part of the name of the secret that holds the API key, as in `github/KEY`.
 const KEY_VARIABLE: &str = "KEY";
 
 /// API key of a server, as the configuration states it.
@@ -41,17 +41,20 @@ pub(super) fn omission(server: &ConfiguredServer) -> Option<&'static str> {
     if server.others.get("type").is_some_and(|kind| kind == "sse") {
         Some("it uses HTTP with SSE, which Covey does not speak; keep its entry")
     } else if server.url.as_ref().is_some_and(|url| url.contains(['?', '@', '#', '$'])) {
-        Some("its address may contain a key, which every member could read; keep its entry")
+        Some(
+            "its address may contain a key, which every computer in the cluster could read; keep \
+            its entry",
+        )
     } else if server.headers.len() > 1 {
         Some("it needs several headers, and Covey sends only that of a key; keep its entry")
     } else if has_partial_input {
-        Some("state `${input:…}` as the whole value of the header, or after `Bearer`")
+        Some("write `${input:…}` as the whole value of the header, or after `Bearer`")
     } else {
         None
     }
 }
 
-/// Returns the agent of the server at `url`, which has no [`omission`].
+/// Returns the agent for the server at `url`. The caller has already checked [`omission`].
 pub(super) fn agent(
     source: &ImportSource<'_>,
     service: &str,
@@ -65,6 +68,7 @@ pub(super) fn agent(
         .map_err(|error| format!("{service}: {error}"))?;
     let key = key_of(server);
 
+    // An endpoint with a URL has no local port, which is written as 0.
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port: 0, url: Some(url.to_owned()) });
     let header = key.and_then(|key| key.header).map(str::to_owned);
     spec.mcp = Some(McpOptions { header, approve: Vec::new() });
@@ -77,11 +81,13 @@ pub(super) fn agent(
     }
     let mut agent = ImportedAgent::new(service.to_owned(), spec);
 
-    let stated_text = match key {
+    // The text stays empty if there is no key, or if the assistant asks its user for it. An empty
+    // text is not a valid `SecretValue`, so no secret is stored below.
+    let configured_text = match key {
         Some(key) if !is_input(key.text) => key.text,
         _ => "",
     };
-    let text = expand(stated_text, variables).map_err(|error| format!("{service}: {error}"))?;
+    let text = expand(configured_text, variables).map_err(|error| format!("{service}: {error}"))?;
     let origins = VariableOrigins { references: variables, sources: BTreeMap::new(), plain: &[] };
     let origin = origins.source(KEY_VARIABLE, &text);
 

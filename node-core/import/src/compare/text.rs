@@ -1,9 +1,12 @@
-//! Comparison of a stack with its compose text: its origin, and changes made outside the text.
+//! Compares a stack with the compose files that the cluster has stored for it.
 //!
-//! The cluster stores the compose text of a stack beside its specification. The two drift apart
-//! when a user changes a field or a secret directly; this is called an *outside change*. An edit of
-//! the text keeps such changes. A text from another file or computer needs the user's consent
-//! before it replaces the stored one.
+//! A stack's *text* is the contents of its compose and environment files ([`StackSources`]). The
+//! cluster stores the text in secrets. The specification has only a pointer to it, `document()`,
+//! which also records the path and the computer that the text came from.
+//!
+//! Text and specification drift apart when a user changes a field or a secret directly, which we
+//! call an *outside change*. Editing the text keeps such changes. Replacing it with a text from
+//! another file or computer needs the user's consent.
 
 use std::collections::BTreeSet;
 
@@ -22,8 +25,8 @@ use crate::{
     stack::StackSources,
 };
 
-/// Beginnings of the fields that Covey chooses where the text leaves them open.
-const CHOSEN_FIELDS: [&str; 3] = [difference::TEXT_FIELD, "runtime.home", "runtime.mounts"];
+/// Prefixes of the fields that Covey fills in by itself. They never count as outside changes.
+const AUTOMATIC_FIELDS: [&str; 3] = [difference::TEXT_FIELD, "runtime.home", "runtime.mounts"];
 
 impl StackSources {
     /// Returns the stack that the text describes; `None` if this version of Covey refuses the text.
@@ -38,18 +41,20 @@ impl ClusterContents {
     /// Returns the fields and secrets in which a stack differs from its stored text.
     #[must_use]
     pub fn outside_changes(&self, spec: &AgentSpec) -> Vec<FieldChange> {
-        let Some(mut stated) = self.texts.get(&spec.name).and_then(StackSources::stack) else {
+        // Plan the stored text again, to see what the stack would be without outside changes.
+        let Some(mut original) = self.texts.get(&spec.name).and_then(StackSources::stack) else {
             return Vec::new();
         };
         if let Runtime::Project(stored) = &spec.runtime {
-            stated.keep_adopted_volumes(stored);
-            stated.classify_mounts(Some(stored), &ComputerFacts::default());
+            original.keep_adopted_volumes(stored);
+            original.classify_mounts(Some(stored), &ComputerFacts::default());
         }
 
-        let mut changes = difference::between(&self.complete(&stated.spec), spec);
-        changes.retain(|change| !CHOSEN_FIELDS.iter().any(|field| change.field.starts_with(field)));
+        let mut changes = difference::between(&self.complete(&original.spec), spec);
+        changes
+            .retain(|change| !AUTOMATIC_FIELDS.iter().any(|field| change.field.starts_with(field)));
 
-        for secret in &stated.secrets {
+        for secret in &original.secrets {
             if let Some(Some(stored)) = self.secrets.get(&secret.name)
                 && *stored != secret.value
             {
@@ -65,31 +70,33 @@ impl ClusterContents {
     /// the same field, the edit wins, and the comparison lists that field.
     pub fn keep_outside_changes(&self, edited: &mut ImportedAgent) {
         let name = &edited.spec.name;
-        let Some(stated) = self.texts.get(name).and_then(StackSources::stack) else { return };
-        let Some(present) = self.agent(name) else { return };
+        let Some(original) = self.texts.get(name).and_then(StackSources::stack) else { return };
+        let Some(current) = self.agent(name) else { return };
 
         // A secret that the edit has not touched keeps the value that the cluster has.
         for secret in &mut edited.secrets {
-            if stated.secrets.contains(secret)
+            if original.secrets.contains(secret)
                 && let Some(Some(value)) = self.secrets.get(&secret.name)
             {
                 secret.value = value.clone();
             }
         }
 
-        // Likewise for these two settings, for which `None` and `false` mean "leave it as it is".
-        if edited.on == stated.on {
+        // Likewise, if the edit has not touched `on` or `stopped`, don't apply them again. `None`
+        // and `false` both mean "leave it as it is".
+        if edited.on == original.on {
             edited.on = None;
         }
-        if stated.is_stopped {
+        if original.is_stopped {
             edited.is_stopped = false;
         }
 
         // The specification gets a three-way merge, with the stored text as the common ancestor.
-        let base = serde_json::to_value(self.complete(&stated.spec)).ok();
-        let outside = serde_json::to_value(&present.spec).ok();
+        let base = serde_json::to_value(self.complete(&original.spec)).ok();
+        let outside = serde_json::to_value(&current.spec).ok();
         let edit = serde_json::to_value(self.complete(&edited.spec)).ok();
-        let merged = merge(base.as_ref(), outside.as_ref(), edit.as_ref()).unwrap_or_default();
+        let merged =
+            three_way_merge(base.as_ref(), outside.as_ref(), edit.as_ref()).unwrap_or_default();
 
         // If the merge is not a valid specification, the edited one applies unchanged.
         if let Ok(mut spec) = serde_json::from_value::<AgentSpec>(merged)
@@ -100,8 +107,8 @@ impl ClusterContents {
         }
     }
 
-    /// Adds the differences of the text to the step of a stack, in place of the fields that they
-    /// explain. Makes the step a replacement if the text has another origin.
+    /// Adds a diff of the stack's text to `step`, and drops the field changes that the diff already
+    /// shows. Turns the step into `Replace` if the user has to confirm it.
     pub(super) fn compare_text(&self, agent: &ImportedAgent, step: &mut ImportStep) {
         let Some(old) = self.agent(&agent.spec.name).map(|old| &old.spec) else { return };
 
@@ -125,30 +132,35 @@ impl ClusterContents {
             step.action = ImportAction::Change;
         }
 
-        step.question = self.question(old, &agent.spec, step);
+        step.question = self.reason_to_confirm(old, &agent.spec, step);
         if step.question.is_some() {
             step.action = ImportAction::Replace;
         }
     }
 
     /// Returns the reason why a person must confirm that `new` replaces the stack `old`.
-    fn question(&self, old: &AgentSpec, new: &AgentSpec, step: &ImportStep) -> Option<String> {
+    fn reason_to_confirm(
+        &self,
+        old: &AgentSpec,
+        new: &AgentSpec,
+        step: &ImportStep,
+    ) -> Option<String> {
         let name = &old.name;
-        let present = old.document()?;
+        let current = old.document()?;
         if is_edit(new) || step.action == ImportAction::Keep {
             return None;
         }
 
-        let Some(file) = &present.file else {
+        let Some(file) = &current.file else {
             return Some(format!("the stack {name} exists already, and its text was pasted"));
         };
-        if present.node != self.node {
+        if current.node != self.node {
             return Some(format!("the stack {name} comes from {file} on another computer"));
         }
-        if new.document().is_none_or(|document| document.file != present.file) {
+        if new.document().is_none_or(|document| document.file != current.file) {
             return Some(format!("the stack {name} comes from another file, {file}"));
         }
-        if present.is_edited && !step.diffs.is_empty() {
+        if current.is_edited && !step.diffs.is_empty() {
             return Some(format!("the stack {name} has edits that were not saved to {file}"));
         }
 
@@ -170,7 +182,9 @@ impl ClusterContents {
                 ));
             }
 
-            // An edit removes a variable on purpose; a shell or a folder may lack it by accident.
+            // A variable that used to have a value may be unset now. In an edit, the user removed
+            // it on purpose. Otherwise it is probably an accident, such as applying the file from
+            // another shell, so we refuse rather than lose the value.
             if is_edit(&agent.spec) {
                 continue;
             }
@@ -180,7 +194,7 @@ impl ClusterContents {
                 if stored.values().get(variable).is_some_and(|value| !value.is_empty()) {
                     obstacles.push(format!(
                         "{name}: {variable} is not set, and would lose its stored value; set it, \
-                         to an empty text if you want that"
+                         or set it to an empty value to clear it"
                     ));
                 }
             }
@@ -191,7 +205,8 @@ impl ClusterContents {
 }
 
 impl ImportPlan {
-    /// Omits the mounts, access and notes that the `stored` stack has already, for display.
+    /// Shortens the plan for display, so that it shows only what is new. Drops the mounts, access
+    /// and notes that the `stored` stack has already.
     pub fn omit_known(&mut self, stored: &AgentSpec, text: &StackSources) {
         let Ok(known) = plan_file(&text.file, &text.options(DiskAccess::None)) else { return };
         let Runtime::Project(project) = &stored.runtime else { return };
@@ -222,13 +237,18 @@ impl ImportPlan {
     }
 }
 
-/// Whether a planned stack is an edit of the stored text. Only then does it name the stored parts.
+/// Whether a planned stack comes from editing the stored text, rather than from reading a file.
+/// Only an edit knows the `parts`, which are the secrets that hold the stored text.
 fn is_edit(spec: &AgentSpec) -> bool {
     spec.document().is_some_and(|document| !document.parts.is_empty())
 }
 
 /// Merges two descendants of `base`; `None` is an absent field. `edit` wins a conflict.
-fn merge(base: Option<&Value>, outside: Option<&Value>, edit: Option<&Value>) -> Option<Value> {
+fn three_way_merge(
+    base: Option<&Value>,
+    outside: Option<&Value>,
+    edit: Option<&Value>,
+) -> Option<Value> {
     if edit == base {
         return outside.cloned();
     }
@@ -243,7 +263,7 @@ fn merge(base: Option<&Value>, outside: Option<&Value>, edit: Option<&Value>) ->
     let keys: BTreeSet<&String> = outside.keys().chain(edited.keys()).collect();
     let mut merged = Map::new();
     for key in keys {
-        if let Some(value) = merge(base.get(key), outside.get(key), edited.get(key)) {
+        if let Some(value) = three_way_merge(base.get(key), outside.get(key), edited.get(key)) {
             merged.insert(key.clone(), value);
         }
     }

@@ -37,7 +37,7 @@ impl ServiceReader<'_> {
         let own_name = Name::new(name).or_else(|_| agent_name(None, name))?;
         let scope = format!("{}/{own_name}", self.agent);
         for entry in value.items_of("secrets") {
-            self.secret(name, &scope, service, entry)?;
+            self.read_secret(name, &scope, service, entry)?;
         }
         for entry in value.items_of("configs") {
             self.add_file(name, &scope, service, &FileEntry::read("configs", entry)?)?;
@@ -54,8 +54,10 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Reads `env_file` and `environment`, which takes precedence. Returns the source of each
-    /// variable whose value is not in the file.
+    /// Reads `env_file` and then `environment` into `env`, so that the latter takes precedence.
+    ///
+    /// Returns the variables whose values come from outside the compose file, each mapped to its
+    /// source: the path of an environment file, or `$NAME`.
     fn read_variables(
         &mut self,
         name: &str,
@@ -71,12 +73,13 @@ impl ServiceReader<'_> {
             }
         }
 
-        let stated = normalize("environment", value.get("environment").unwrap_or(&Yaml::Null));
-        if !matches!(stated, Yaml::Null | Yaml::Map(_)) {
+        let entries = normalize("environment", value.get("environment").unwrap_or(&Yaml::Null));
+        if !matches!(entries, Yaml::Null | Yaml::Map(_)) {
             return Err("environment: expected a mapping, or a list of `NAME=value`".to_owned());
         }
 
-        for (variable, value) in stated.pairs() {
+        for (variable, value) in entries.pairs() {
+            // This entry overrides any value from an environment file.
             sources.remove(variable);
 
             // An entry without a value takes the value from the importing environment.
@@ -124,10 +127,11 @@ impl ServiceReader<'_> {
 
     /// Reads an entry of `secrets`, which normally becomes a file.
     ///
-    /// The contents of an external secret are unknown here. If the service finds its file only
-    /// through variables such as `X_FILE`, each of them is replaced by a cluster secret `X`, which
-    /// the user has to set.
-    fn secret(
+    /// We can't create the file for an `external` secret, because its contents are unknown. But
+    /// many images accept `PASSWORD` as well as `PASSWORD_FILE`. So if the service refers to the
+    /// file only through such variables, we replace each `X_FILE` with a cluster secret `X`, and
+    /// ask the user to set it.
+    fn read_secret(
         &mut self,
         name: &str,
         scope: &str,

@@ -26,17 +26,17 @@ const OVERRIDE_FILES: [&str; 4] = [
 ];
 /// Maximum length of a chain of `include` and `extends`; a longer chain is taken for a cycle.
 const MAX_DEPTH: usize = 16;
-/// Maximum number of files that are read: includes of includes multiply.
+/// Maximum number of files read. The depth limit is not enough, as each file can include many.
 const MAX_FILES: usize = 256;
 
-/// Merged document, and the files that it contains besides the given one.
+/// The merged YAML, and the paths of the override files that were merged into it.
 #[derive(Debug)]
 pub(super) struct Document {
     pub(super) root: Yaml,
     pub(super) overrides: Vec<PathBuf>,
 }
 
-/// Loads the document of `source`. The relative paths of other folders become absolute.
+/// Loads the compose file `source`, and merges all the files that belong to it.
 pub(super) fn load(
     source: &ImportSource<'_>,
     variables: &mut Variables,
@@ -46,9 +46,10 @@ pub(super) fn load(
     let mut files_read = 0;
     let mut loader = Loader { variables, reader: source.files, files_read: &mut files_read };
 
-    let mut root = loader.layer(&source.text, folder, 0)?;
+    let depth = 0;
+    let mut root = loader.load_layer(&source.text, folder, depth)?;
     for path in &overrides {
-        root = merge(&without_tags(&root), &loader.layer_file(path, folder, 0)?);
+        root = merge(&without_tags(&root), &loader.load_layer_file(path, folder, depth)?);
     }
 
     Ok(Document { root: without_tags(&root), overrides })
@@ -107,29 +108,39 @@ impl Loader<'_> {
         self.reader.read(path, FileRole::Compose)
     }
 
-    fn layer_file(
+    fn load_layer_file(
         &mut self,
         path: &Path,
         folder: Option<&Path>,
         depth: usize,
     ) -> Result<Yaml, String> {
         let text = self.read(path)?;
-        self.layer(&text, folder, depth).map_err(|error| format!("{}: {error}", path.display()))
+        self.load_layer(&text, folder, depth)
+            .map_err(|error| format!("{}: {error}", path.display()))
     }
 
     /// Reads one file with everything that it includes and extends. The tags `!override` and
     /// `!reset` remain, because the merge with earlier layers needs them.
-    fn layer(&mut self, text: &str, folder: Option<&Path>, depth: usize) -> Result<Yaml, String> {
+    fn load_layer(
+        &mut self,
+        text: &str,
+        folder: Option<&Path>,
+        depth: usize,
+    ) -> Result<Yaml, String> {
         let root = self.parse(text)?;
 
         let mut pairs = Vec::new();
         for (key, value) in root.pairs() {
             match key.as_str() {
+                // Handled after this loop.
                 "include" => {}
                 "services" if !value.pairs().is_empty() => {
                     let mut services = Vec::new();
                     for (name, _) in value.pairs() {
-                        services.push((name.clone(), self.service(&root, name, folder, depth)?));
+                        services.push((
+                            name.clone(),
+                            self.resolve_extends(&root, name, folder, depth)?,
+                        ));
                     }
                     pairs.push((key.clone(), Yaml::map(services)));
                 }
@@ -146,7 +157,7 @@ impl Loader<'_> {
     }
 
     /// Returns the service `name` of `root`, merged into the service that it extends.
-    fn service(
+    fn resolve_extends(
         &mut self,
         root: &Yaml,
         name: &str,
@@ -163,13 +174,15 @@ impl Loader<'_> {
 
         let base_name = extends.text().or(extends.text_of("service")).unwrap_or_default();
         let base = match extends.text_of("file") {
-            None => without_tags(&self.service(root, base_name, folder, depth + 1)?),
+            None => without_tags(&self.resolve_extends(root, base_name, folder, depth + 1)?),
             Some(file) => {
                 let path = folder.ok_or_else(|| needs_folder(file))?.join(file);
                 let text = self.read(&path)?;
                 let base = self
                     .parse(&text)
-                    .and_then(|other| self.service(&other, base_name, path.parent(), depth + 1))
+                    .and_then(|other| {
+                        self.resolve_extends(&other, base_name, path.parent(), depth + 1)
+                    })
                     .map_err(|error| format!("{}: {error}", path.display()))?;
                 rebase_service(&without_tags(&base), path.parent().unwrap_or(&path))
             }
@@ -210,7 +223,7 @@ impl Loader<'_> {
             let mut loader = Loader { variables, reader, files_read };
             let mut root = Yaml::Null;
             for path in &paths {
-                let layer = loader.layer_file(path, Some(&own_folder), depth)?;
+                let layer = loader.load_layer_file(path, Some(&own_folder), depth)?;
                 root = without_tags(&merge(&root, &layer));
             }
             Ok(root)
@@ -286,7 +299,7 @@ fn rebase(path: &Yaml, folder: &Path) -> Yaml {
     }
 }
 
-/// Returns a mapping with each value replaced; any other value stays.
+/// Applies `replace` to each value of a mapping. Anything but a mapping is returned unchanged.
 fn map_values(value: &Yaml, replace: impl Fn(&str, &Yaml) -> Yaml) -> Yaml {
     let Yaml::Map(pairs) = value else { return value.clone() };
     Yaml::map(pairs.iter().map(|(key, value)| (key.clone(), replace(key, value))))

@@ -1,23 +1,24 @@
 //! Merge of compose files, by the rules of the Compose Specification.
 //!
-//! Mappings are merged key by key, and lists are joined. Commands are replaced, and so is an entry
-//! with the same target in the container.
+//! Mappings are merged key by key, and lists are joined. There are two exceptions: a later command
+//! replaces an earlier one, and a later mount replaces one at the same path in the container.
 
 use crate::yaml::Yaml;
 
 /// Keys whose list is a single value, and so is replaced rather than joined.
 const REPLACED_LISTS: [&str; 3] = ["command", "entrypoint", "test"];
 /// Keys whose value is a mapping, or a list of `NAME=value`.
-const NAMED_VALUES: [&str; 6] =
+const ASSIGNMENT_LISTS: [&str; 6] =
     ["annotations", "args", "environment", "labels", "sysctls", "extra_hosts"];
 /// Keys whose value is a mapping, or a list of its keys.
-const NAMES: [&str; 2] = ["depends_on", "networks"];
+const NAME_LISTS: [&str; 2] = ["depends_on", "networks"];
 /// Keys whose value is a list, or a single entry.
-const LISTS: [&str; 5] = ["dns", "dns_opt", "dns_search", "env_file", "tmpfs"];
+const ONE_OR_MANY: [&str; 5] = ["dns", "dns_opt", "dns_search", "env_file", "tmpfs"];
 
-/// Returns `base` with the values of `layer`.
+/// Merges `layer` over `base`. Where they conflict, `layer` wins.
 pub(super) fn merge(base: &Yaml, layer: &Yaml) -> Yaml {
-    merge_value("", base, layer)
+    let no_key = "";
+    merge_value(no_key, base, layer)
 }
 
 /// Merges two values of `key`, which decides the rules that apply.
@@ -39,8 +40,8 @@ fn merge_maps(key: &str, base: &Yaml, layer: &Yaml) -> Yaml {
         let value = match layer.get(name) {
             None => old.clone(),
             // Here even a null replaces the old value: it means "take it from the environment".
-            Some(new) if NAMED_VALUES.contains(&key) => new.clone(),
-            // The name of a service may equal a key with special rules.
+            Some(new) if ASSIGNMENT_LISTS.contains(&key) => new.clone(),
+            // Don't pass the name on: a service called `labels` must not get the rules of that key.
             Some(new) if key == "services" => merge(old, new),
             Some(new) => merge_value(name, old, new),
         };
@@ -70,17 +71,18 @@ fn merge_lists(key: &str, base: &[Yaml], layer: &[Yaml]) -> Yaml {
     Yaml::List(entries.into())
 }
 
-/// Converts `value` to the form that can be merged, if Compose allows two forms for `key`.
+/// Compose allows two spellings for some keys. Converts `value` to the one that can be merged, for
+/// example `environment: [A=1]` to `environment: {A: "1"}`.
 pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
     let entries = value.items().iter().filter_map(Yaml::text);
     let is_list =
         matches!(value, Yaml::List(items) if items.iter().all(|item| item.text().is_some()));
 
-    if is_list && NAMED_VALUES.contains(&key) {
+    if is_list && ASSIGNMENT_LISTS.contains(&key) {
         Yaml::map(entries.map(|entry| split_named_value(key, entry)))
-    } else if is_list && NAMES.contains(&key) {
+    } else if is_list && NAME_LISTS.contains(&key) {
         Yaml::map(entries.map(|name| (name.to_owned(), Yaml::Null)))
-    } else if value.text().is_some() && LISTS.contains(&key) {
+    } else if value.text().is_some() && ONE_OR_MANY.contains(&key) {
         Yaml::List([value.clone()].into())
     } else {
         value.clone()
@@ -115,7 +117,7 @@ fn identity(key: &str, entry: &Yaml) -> String {
     }
 }
 
-/// Returns `value` without its tags, and without the keys that `!reset` removes.
+/// Removes the `!override` tags from `value`, and drops the keys that are tagged `!reset`.
 pub(super) fn without_tags(value: &Yaml) -> Yaml {
     match value {
         Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => value.clone(),

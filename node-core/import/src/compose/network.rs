@@ -40,10 +40,11 @@ impl ServiceReader<'_> {
             _ => return Err("network_mode: it cannot be combined with `networks`".to_owned()),
         }
 
-        for (on, alias) in links(value) {
-            service.depends_on.entry(on.to_owned()).or_default();
+        for (linked, alias) in links(value) {
+            // A link implies a dependency. If `depends_on` has one already, its condition is kept.
+            service.depends_on.entry(linked.to_owned()).or_default();
             if service.network == ServiceNetwork::Bridge {
-                options::append(service, "Links", format!("service:{on}:{alias}"));
+                options::append(service, "Links", format!("service:{linked}:{alias}"));
             }
         }
 
@@ -109,9 +110,9 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
-        let stated = normalize("networks", value.get("networks").unwrap_or(&Yaml::Null));
+        let listed = normalize("networks", value.get("networks").unwrap_or(&Yaml::Null));
         let default = [(ProjectNetwork::DEFAULT.to_owned(), Yaml::Null)];
-        let entries = if stated.pairs().is_empty() { &default } else { stated.pairs() };
+        let entries = if listed.pairs().is_empty() { &default } else { listed.pairs() };
         let aliases = self.implied_aliases(name, value);
 
         for (key, settings) in entries {
@@ -131,7 +132,7 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Returns the host names that the service `name` needs besides its stated aliases.
+    /// Returns the host names that the service `name` needs besides the `aliases` in the file.
     fn implied_aliases(&self, name: &str, value: &Yaml) -> Vec<String> {
         let mut aliases = Vec::new();
 
@@ -163,7 +164,7 @@ impl ServiceReader<'_> {
         }
 
         let mut network = ProjectNetwork::default();
-        for (key, value) in stated_pairs(definition.unwrap_or(&Yaml::Null)) {
+        for (key, value) in non_empty_settings(definition.unwrap_or(&Yaml::Null)) {
             match key {
                 "name" => network.name = non_empty_text(value)?,
                 // Older versions of the file format put the name under `external`.
@@ -190,7 +191,8 @@ impl ServiceReader<'_> {
         Ok(network)
     }
 
-    /// Returns a name in the engine. A copy of a stack must not get the names of its original.
+    /// Adds the import's prefix, if any, to a name in the container engine. Without it, a copy of a
+    /// stack would collide with the original.
     fn prefixed(&self, name: &str) -> String {
         match self.source.options.engine_prefix() {
             Some(prefix) => format!("{}-{name}", prefix.as_str().replace('/', "-")),
@@ -199,8 +201,10 @@ impl ServiceReader<'_> {
     }
 }
 
-/// Gives the replicas of a stack private names, and leaves their TCP ports to the gateway, because
-/// several replicas may run on one computer.
+/// Prepares a replicated stack, so that several replicas can run on one computer.
+///
+/// They would collide on Compose's names and on published ports. So we drop the Compose name, and
+/// the bindings that Covey's gateway can serve instead: single TCP ports reachable on loopback.
 pub(super) fn separate_replicas(spec: &mut AgentSpec) {
     if spec.replica_count() <= 1 {
         return;
@@ -221,7 +225,7 @@ pub(super) fn separate_replicas(spec: &mut AgentSpec) {
 /// Reads the settings of a service in one network.
 fn endpoint(settings: &Yaml) -> Result<NetworkEndpoint, String> {
     let mut endpoint = NetworkEndpoint::default();
-    for (key, value) in stated_pairs(settings) {
+    for (key, value) in non_empty_settings(settings) {
         match key {
             "aliases" => endpoint.aliases.extend(texts(value)?),
             "ipv4_address" => endpoint.ipv4_address = Some(parse_value(value)?),
@@ -241,7 +245,7 @@ fn endpoint(settings: &Yaml) -> Result<NetworkEndpoint, String> {
 /// Reads the subnets in `ipam`, the section on IP address management.
 fn subnets(ipam: &Yaml) -> Result<Vec<NetworkSubnet>, String> {
     let mut subnets = Vec::new();
-    for (key, value) in stated_pairs(ipam) {
+    for (key, value) in non_empty_settings(ipam) {
         match key {
             "driver" if value.text() == Some("default") => {}
             "config" => {
@@ -256,7 +260,7 @@ fn subnets(ipam: &Yaml) -> Result<Vec<NetworkSubnet>, String> {
 }
 
 /// Iterates over the entries of a mapping, skipping extensions (`x-…`) and empty values.
-fn stated_pairs(mapping: &Yaml) -> impl Iterator<Item = (&str, &Yaml)> {
+fn non_empty_settings(mapping: &Yaml) -> impl Iterator<Item = (&str, &Yaml)> {
     mapping
         .pairs()
         .iter()

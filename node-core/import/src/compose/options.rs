@@ -17,6 +17,9 @@ use crate::{files::FileRole, yaml::Yaml};
 /// Converts a value in a compose file to the form that the engine expects.
 type Conversion = fn(&Yaml) -> Result<Value, String>;
 
+/// Key to pass to `named_texts` for a value that cannot be written as a list of `NAME=value`.
+const MAPPING_ONLY: &str = "";
+
 /// Rows of: the key in a compose file, the field in the engine's API, and the conversion.
 const OPTIONS: &[(&str, &str, Conversion)] = &[
     ("annotations", "Annotations", |value| Ok(json!(named_texts("annotations", value)))),
@@ -26,36 +29,36 @@ const OPTIONS: &[(&str, &str, Conversion)] = &[
     ("blkio_config.device_write_iops", "BlkioDeviceWriteIOps", device_limits),
     ("blkio_config.weight", "BlkioWeight", number),
     ("blkio_config.weight_device", "BlkioWeightDevice", device_limits),
-    ("cgroup", "CgroupnsMode", word),
-    ("cgroup_parent", "CgroupParent", word),
+    ("cgroup", "CgroupnsMode", string),
+    ("cgroup_parent", "CgroupParent", string),
     ("cpu_period", "CpuPeriod", microseconds),
     ("cpu_quota", "CpuQuota", microseconds),
     ("cpu_rt_period", "CpuRealtimePeriod", microseconds),
     ("cpu_rt_runtime", "CpuRealtimeRuntime", microseconds),
     ("cpu_shares", "CpuShares", number),
-    ("cpuset", "CpusetCpus", word),
+    ("cpuset", "CpusetCpus", string),
     ("device_cgroup_rules", "DeviceCgroupRules", list),
     ("dns_opt", "DnsOptions", list),
     ("dns_search", "DnsSearch", list),
-    ("domainname", "Domainname", word),
+    ("domainname", "Domainname", string),
     ("expose", "ExposedPorts", exposed_ports),
     ("external_links", "Links", list),
-    ("ipc", "IpcMode", word),
+    ("ipc", "IpcMode", string),
     ("logging", "LogConfig", log_config),
-    ("mac_address", "MacAddress", word),
+    ("mac_address", "MacAddress", string),
     ("mem_reservation", "MemoryReservation", size),
     ("mem_swappiness", "MemorySwappiness", number),
     ("memswap_limit", "MemorySwap", size),
-    ("oom_kill_disable", "OomKillDisable", switch),
+    ("oom_kill_disable", "OomKillDisable", boolean),
     ("oom_score_adj", "OomScoreAdj", number),
-    ("pid", "PidMode", word),
+    ("pid", "PidMode", string),
     ("pids_limit", "PidsLimit", number),
-    ("runtime", "Runtime", word),
-    ("stdin_open", "OpenStdin", switch),
-    ("storage_opt", "StorageOpt", |value| Ok(json!(named_texts("", value)))),
-    ("tty", "Tty", switch),
-    ("userns_mode", "UsernsMode", word),
-    ("uts", "UTSMode", word),
+    ("runtime", "Runtime", string),
+    ("stdin_open", "OpenStdin", boolean),
+    ("storage_opt", "StorageOpt", |value| Ok(json!(named_texts(MAPPING_ONLY, value)))),
+    ("tty", "Tty", boolean),
+    ("userns_mode", "UsernsMode", string),
+    ("uts", "UTSMode", string),
 ];
 
 /// Reads an option into `service`; returns `false` for any other key.
@@ -74,7 +77,7 @@ pub(super) fn read(service: &mut ProjectService, key: &str, value: &Yaml) -> Res
         return Ok(false);
     };
 
-    // An unset variable leaves the default.
+    // An empty value usually comes from an unset `${VARIABLE}`. Keep the engine's default then.
     if value.text() != Some("") {
         service.options.insert((*field).to_owned(), convert(value)?);
     }
@@ -96,7 +99,8 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
-        // A service that joins a namespace of another service has to start after it.
+        // A service that joins another service's namespace has to start after it. Add that
+        // dependency, unless `depends_on` has it already.
         for key in ["ipc", "pid"] {
             if let Some(mode) = value.text_of(key)
                 && let Some(owner) = mode.strip_prefix("service:")
@@ -110,7 +114,8 @@ impl ServiceReader<'_> {
                 .map_err(|error| format!("volumes_from: {error}"))?;
         }
 
-        // Later files, and `labels`, take precedence.
+        // `labels` wins over all files, and a later file wins over an earlier one. So we read the
+        // files backwards, and never overwrite a label.
         for file in value.items_of("label_file").iter().rev() {
             let path = self.resolve(text(file)?)?;
             let lines = self.source.files.read(&path, FileRole::Variables)?;
@@ -136,8 +141,9 @@ impl ServiceReader<'_> {
 
     /// Gives a service the volumes of another service.
     ///
-    /// The volumes are added to the service's own list, so that it is paused for their snapshots.
-    /// The engine adds any volumes that only the image of the other service declares.
+    /// We copy the volumes into the service's own list, so that Covey knows to pause this service
+    /// too when it takes a snapshot of them. The engine still gets `VolumesFrom`, which covers any
+    /// volumes that only the other service's image declares.
     fn volumes_from(
         &mut self,
         name: &str,
@@ -149,10 +155,11 @@ impl ServiceReader<'_> {
         let volumes = definition.unwrap_or(&Yaml::Null).items_of("volumes");
         if volumes.is_empty() {
             return Err(format!(
-                "Covey cannot tell the volumes of {entry}; list them under the `volumes` of {name}"
+                "Covey cannot find the volumes of {entry}; list them under the `volumes` of {name}"
             ));
         }
 
+        // This scratch service only collects the owner's parsed volumes.
         let mut shared = ProjectService::default();
         for volume in volumes {
             self.volume(owner, &mut shared, volume)?;
@@ -172,17 +179,18 @@ impl ServiceReader<'_> {
             }
         }
 
+        // The owner's container has to exist first, so make it a dependency if it isn't one yet.
         service.depends_on.entry(owner.to_owned()).or_default();
         append(service, "VolumesFrom", format!("service:{entry}"));
         Ok(())
     }
 }
 
-fn switch(value: &Yaml) -> Result<Value, String> {
+fn boolean(value: &Yaml) -> Result<Value, String> {
     Ok(is_true(value).into())
 }
 
-fn word(value: &Yaml) -> Result<Value, String> {
+fn string(value: &Yaml) -> Result<Value, String> {
     text(value).map(Value::from)
 }
 
@@ -236,9 +244,10 @@ fn exposed_ports(value: &Yaml) -> Result<Value, String> {
 fn log_config(value: &Yaml) -> Result<Value, String> {
     let driver = match value.get("driver") {
         Some(driver) => text(driver)?,
+        // An empty name selects the engine's default driver.
         None => "",
     };
-    let options = named_texts("", value.get("options").unwrap_or(&Yaml::Null));
+    let options = named_texts(MAPPING_ONLY, value.get("options").unwrap_or(&Yaml::Null));
 
     Ok(json!({ "Type": driver, "Config": options }))
 }

@@ -17,8 +17,9 @@ use crate::{
     yaml::Yaml,
 };
 
-/// Ports in a container that speak HTTP unless the file states otherwise: those of common web
-/// servers, and of Immich, Ghost, n8n, Jellyfin, Home Assistant and Ollama.
+/// Container ports that we assume to speak HTTP, unless the file says otherwise. They belong to
+/// common web servers, and to Immich, Ghost, n8n, Jellyfin, Home Assistant and Ollama. A single
+/// port is written as a range of one.
 const HTTP_PORTS: [RangeInclusive<u16>; 12] = [
     80..=80,
     2283..=2283,
@@ -38,7 +39,7 @@ const MAX_PORTS: usize = 16;
 
 impl ServiceReader<'_> {
     /// Reads `ports`. The engine publishes all of them, and the gateway serves those that it can.
-    /// The first of these that speaks HTTP gets the name of the stack as an address.
+    /// The first HTTP port on the gateway becomes reachable under the stack's name.
     pub(super) fn ports(
         &mut self,
         name: &str,
@@ -49,9 +50,11 @@ impl ServiceReader<'_> {
         for entry in value.items_of("ports") {
             let mut binding = binding(PortEntry::read(entry)?)?;
             if service.network == ServiceNetwork::Host {
+                // On the host's network nothing is mapped: the service listens on its own port.
                 binding.number = Some(binding.target);
             } else if !service.network.publishes_ports() {
-                let reason = "a service without a network of its own publishes none, as in Compose";
+                let reason =
+                    "a service without a network of its own can't publish ports, as in Compose";
                 self.note_unsupported(name, "ports", reason);
                 break;
             } else if !service.bindings.contains(&binding) {
@@ -61,7 +64,7 @@ impl ServiceReader<'_> {
             // Several bindings may have the same numbers, for example for IPv4 and IPv6.
             let numbers = (binding.number, binding.target);
             if self.suits_gateway(service, binding) && !served.contains(&numbers) {
-                let port = self.tcp_port(service, binding, entry)?;
+                let port = self.gateway_port(service, binding, entry)?;
                 let target = Some(binding.target);
                 service.ports.push(PublishedPort { name: port.name.clone(), target });
                 self.parts.ports.push(port);
@@ -74,8 +77,10 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Returns `true` if the gateway may serve the first port of a binding. It must not open a port
-    /// that the file restricts to an address, or to networks without a route to the computer.
+    /// Whether the gateway may serve a binding (for a range, its first port).
+    ///
+    /// The gateway must not expose a port that the file keeps restricted, either by binding it to a
+    /// specific address or by putting the service only in networks that the computer can't reach.
     fn suits_gateway(&self, service: &ProjectService, binding: PortBinding) -> bool {
         let endpoints = service.endpoints();
         let is_reachable =
@@ -111,8 +116,8 @@ impl ServiceReader<'_> {
         !has_marked_port && is_http_port(target)
     }
 
-    /// Returns the port of the agent for a binding, with the fields that `x-covey` states.
-    fn tcp_port(
+    /// Returns the agent's port for a binding, with any overrides from the entry's `x-covey`.
+    fn gateway_port(
         &self,
         service: &ProjectService,
         binding: PortBinding,
@@ -135,7 +140,8 @@ impl ServiceReader<'_> {
         };
 
         if service.network == ServiceNetwork::Host {
-            // The service itself holds the number on all addresses of its computer.
+            // The service already listens at this number on all of its computer's addresses, so
+            // the gateway must not publish it as well.
             port.number = Some(target);
             port.published = None;
             port.reach = PortReach::Cluster;
@@ -169,13 +175,13 @@ fn binding(entry: PortEntry<'_>) -> Result<PortBinding, String> {
 
     let address = match address.trim_matches(['[', ']']) {
         "" => None,
-        text => Some(text.parse().map_err(|_| format!("{text:?} is no IP address"))?),
+        text => Some(text.parse().map_err(|_| format!("{text:?} is not an IP address"))?),
     };
     let protocol = match protocol.to_ascii_lowercase().as_str() {
         "" | "tcp" => BindingProtocol::Tcp,
         "udp" => BindingProtocol::Udp,
         "sctp" => BindingProtocol::Sctp,
-        _ => return Err(format!("{protocol:?} is no protocol such as tcp or udp")),
+        _ => return Err(format!("{protocol:?} is not a protocol such as tcp or udp")),
     };
 
     let published_range = match published {
@@ -191,7 +197,7 @@ fn binding(entry: PortEntry<'_>) -> Result<PortBinding, String> {
         return Err(format!("the ranges {published} and {targets} differ in length"));
     }
 
-    // Given a range for one port, Compose publishes any free number of it; take the first.
+    // For `8000-8010:80`, Compose publishes any free port in the range. We take the first.
     let number = published_range.map(|range| *range.start());
     let (target, last) = target_range.into_inner();
     Ok(PortBinding { address, number, target, further: last - target, protocol })
@@ -248,6 +254,6 @@ pub(super) fn parse_range(text: &str) -> Result<RangeInclusive<u16>, String> {
 
     match (first.parse::<u16>(), last.parse::<u16>()) {
         (Ok(first), Ok(last)) if first <= last => Ok(first..=last),
-        _ => Err(format!("{text:?} is no port such as 8080:80")),
+        _ => Err(format!("{text:?} is not a port such as 8080:80")),
     }
 }

@@ -43,10 +43,10 @@ impl ServiceReader<'_> {
                 return options::read(service, key, value);
             }
 
-            "mem_limit" => service.memory_mib = limit(mebibytes(value)?),
+            "mem_limit" => service.memory_mib = limit_unless_zero(mebibytes(value)?),
             "mem_reservation" => self.reserve_memory(service, value)?,
-            "cpus" => service.cpu_millis = limit(cpu_millis(value)?),
-            "shm_size" => service.shm_mib = limit(mebibytes(value)?),
+            "cpus" => service.cpu_millis = limit_unless_zero(cpu_millis(value)?),
+            "shm_size" => service.shm_mib = limit_unless_zero(mebibytes(value)?),
             "ulimits" => {
                 for (resource, limits) in value.pairs() {
                     service.ulimits.insert(resource.clone(), ulimit(limits)?);
@@ -54,7 +54,7 @@ impl ServiceReader<'_> {
             }
 
             "platform" => self.read_platform(text(value)?),
-            "scale" => self.read_replicas(name, key, value)?,
+            "scale" => self.note_ignored_replicas(name, key, value)?,
             "deploy" => self.read_deploy(name, service, value)?,
             _ => return options::read(service, key, value),
         }
@@ -71,7 +71,7 @@ impl ServiceReader<'_> {
     ) -> Result<(), String> {
         for (key, value) in value.pairs() {
             match key.as_str() {
-                "replicas" => self.read_replicas(name, "deploy.replicas", value)?,
+                "replicas" => self.note_ignored_replicas(name, "deploy.replicas", value)?,
                 // These two are read below.
                 "restart_policy" | "resources" => {}
                 key => {
@@ -102,8 +102,12 @@ impl ServiceReader<'_> {
         for (part, values) in deploy.pairs_of("resources") {
             for (key, value) in values.pairs() {
                 match (part.as_str(), key.as_str()) {
-                    ("limits", "memory") => service.memory_mib = limit(mebibytes(value)?),
-                    ("limits", "cpus") => service.cpu_millis = limit(cpu_millis(value)?),
+                    ("limits", "memory") => {
+                        service.memory_mib = limit_unless_zero(mebibytes(value)?);
+                    }
+                    ("limits", "cpus") => {
+                        service.cpu_millis = limit_unless_zero(cpu_millis(value)?);
+                    }
                     ("reservations", "memory") => self.reserve_memory(service, value)?,
                     ("reservations", "devices") => {
                         for request in value.items() {
@@ -125,14 +129,15 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    fn read_replicas(&mut self, name: &str, key: &str, value: &Yaml) -> Result<(), String> {
+    fn note_ignored_replicas(&mut self, name: &str, key: &str, value: &Yaml) -> Result<(), String> {
         if parse_value::<u32>(value)? > 1 {
             self.note_unsupported(name, key, "a service of a stack is one container");
         }
         Ok(())
     }
 
-    /// Adds to the free memory that the computer of the project needs.
+    /// Passes a memory reservation to the engine, and adds it to the free memory that a computer
+    /// must have to run the stack.
     fn reserve_memory(&mut self, service: &mut ProjectService, value: &Yaml) -> Result<(), String> {
         options::read(service, "mem_reservation", value)?;
 
@@ -154,7 +159,7 @@ impl ServiceReader<'_> {
             None | Some("nvidia") => privileges.gpus = Some(gpus(request)?),
             Some(driver) => {
                 let reason =
-                    format!("the driver {driver} is unknown; state the files in `devices`");
+                    format!("the driver {driver} is unknown; list the device files in `devices`");
                 self.note_unsupported(name, "deploy.resources.reservations.devices", &reason);
             }
         }
@@ -162,7 +167,7 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Reads the platform of an image, such as `linux/arm64`.
+    /// Restricts the stack to computers that match a platform such as `linux/arm64`.
     fn read_platform(&mut self, text: &str) {
         let mut parts = text.split('/').filter(|part| !part.is_empty());
         let placement = &mut self.parts.placement;
@@ -177,7 +182,7 @@ impl ServiceReader<'_> {
 }
 
 /// Returns `None` for zero, which means no limit.
-fn limit(value: u32) -> Option<u32> {
+fn limit_unless_zero(value: u32) -> Option<u32> {
     if value == 0 { None } else { Some(value) }
 }
 
@@ -193,7 +198,7 @@ fn ulimit(limits: &Yaml) -> Result<ServiceUlimit, String> {
 fn device(entry: &Yaml) -> Result<String, String> {
     let Some(source) = entry.text_of("source") else { return Ok(text(entry)?.to_owned()) };
 
-    // A name of the Container Device Interface has no path in the container.
+    // A CDI name, such as `nvidia.com/gpu=all`, has no path in the container.
     if !source.starts_with('/') {
         return Ok(source.to_owned());
     }

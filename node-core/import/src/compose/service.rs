@@ -1,4 +1,4 @@
-//! Services of a compose file as the services of a project.
+//! Converts the services in a compose file to `ProjectService`s.
 //!
 //! `ServiceReader` reads one service after another, and collects the results in `ProjectParts`.
 //! This file has the simple keys; the sibling modules add methods for networks, ports, volumes and
@@ -26,7 +26,7 @@ use crate::{
     yaml::Yaml,
 };
 
-/// Keys that are read after all others, or that need no reading.
+/// Keys that `read_key` accepts but skips, because they are read in a separate step.
 const LATER_KEYS: [&str; 13] = [
     "build",
     "configs",
@@ -52,9 +52,9 @@ pub(super) struct ProjectParts {
     /// Variables whose values come from outside the file, or look like credentials.
     pub(super) variables: Vec<ImportAccess>,
     pub(super) secrets: Vec<ImportedSecret>,
-    /// Keys of the services that the specification reflects.
+    /// Compose keys that were carried over into the specification.
     pub(super) taken_over: BTreeSet<String>,
-    /// Source in the project for each key of the `volumes` at the top of the file.
+    /// Maps each key under the top-level `volumes` to the volume name or path that it became.
     pub(super) volume_sources: BTreeMap<String, String>,
 }
 
@@ -104,9 +104,9 @@ impl ServiceReader<'_> {
         self.environment(name, &mut service, value)?;
 
         if value.get("build").is_some() {
-            // An image that is named only by its build exists in no registry.
+            // With `build` but no `image`, the image exists only locally and cannot be pulled.
             service.never_pull |= service.image.is_empty();
-            self.built_image(name, &mut service.image)?;
+            self.note_image_to_build(name, &mut service.image)?;
         }
 
         let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
@@ -187,12 +187,15 @@ impl ServiceReader<'_> {
             "always" | "unless-stopped" | "any" => Ok(RestartPolicy::Permanent),
             "on-failure" => Ok(RestartPolicy::Transient),
             "no" | "none" | "false" | "" => Ok(RestartPolicy::Temporary),
-            _ => Err(format!("{text:?} is no restart policy")),
+            _ => Err(format!(
+                "{text:?} is not a restart policy; use no, always, on-failure or unless-stopped"
+            )),
         }
     }
 
-    /// Gives an image that Compose builds its name, and notes that it must be built.
-    fn built_image(&mut self, name: &str, image: &mut String) -> Result<(), String> {
+    /// Tells the user to build the image, which Covey doesn't do. If the file doesn't name the
+    /// image, sets `image` to the name that Compose will give it.
+    fn note_image_to_build(&mut self, name: &str, image: &mut String) -> Result<(), String> {
         if image.is_empty() {
             if self.source.folder.is_none() {
                 return Err(needs_folder("the source of its image"));
@@ -206,8 +209,7 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Returns the absolute form of a path that is stated relative to the file or to `~`, without
-    /// `.` and `..`.
+    /// Makes a path from the compose file absolute, and resolves `~`, `.` and `..` in it.
     pub(super) fn resolve(&self, path: &str) -> Result<PathBuf, String> {
         let path = match (path.strip_prefix('~'), &self.source.folder) {
             (Some(rest), _) => {
@@ -236,7 +238,7 @@ impl ServiceReader<'_> {
         self.notes.add(ImportNoteKind::NotTakenOver, Some(service), format!("{key}: {reason}"));
     }
 
-    /// Adds a note that a value of `service` differs from that in Compose.
+    /// Adds a note that `service` behaves differently than it would under Compose.
     pub(super) fn note_changed(&mut self, service: &str, note: &str) {
         self.notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
     }
@@ -254,7 +256,12 @@ fn dependencies(value: &Yaml) -> Result<BTreeMap<String, ServiceCondition>, Stri
             "service_started" => ServiceCondition::Started,
             "service_healthy" => ServiceCondition::Healthy,
             "service_completed_successfully" => ServiceCondition::Completed,
-            other => return Err(format!("{other:?} is no condition")),
+            other => {
+                return Err(format!(
+                    "{other:?} is not a condition; use service_started, \
+                service_healthy or service_completed_successfully"
+                ));
+            }
         };
         conditions.insert(on.clone(), condition);
     }

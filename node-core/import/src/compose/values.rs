@@ -18,8 +18,8 @@ pub(super) fn texts(value: &Yaml) -> Result<Vec<String>, String> {
     value.items().iter().map(|item| text(item).map(str::to_owned)).collect()
 }
 
-/// Returns the text of a value, or `None` if it is empty, as from an unset variable. The default of
-/// the image then applies.
+/// Returns the text of a value, or `None` if it is empty. An unset `${VARIABLE}` expands to an
+/// empty text, and the image's default should then apply.
 pub(super) fn non_empty_text(value: &Yaml) -> Result<Option<String>, String> {
     match text(value)? {
         "" => Ok(None),
@@ -36,22 +36,22 @@ pub(super) fn named_texts(key: &str, value: &Yaml) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Returns `true` for a switch that is on.
+/// Whether the value is one of YAML's spellings of `true`.
 pub(super) fn is_true(value: &Yaml) -> bool {
     let text = value.text().unwrap_or_default();
     ["true", "yes", "on", "y"].iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// Returns the words of a command: a list, or a text that is divided as Compose divides it.
+/// Returns the words of a command, which is either a list or a line that has to be split.
 pub(super) fn words(value: &Yaml) -> Result<Vec<String>, String> {
     match value.text() {
-        Some(line) => split_command(line).ok_or_else(|| format!("{line:?} has an open quote")),
+        Some(line) => split_command(line).ok_or_else(|| format!("{line:?} has no closing quote")),
         None => texts(value),
     }
 }
 
-/// Divides a command into words. Unlike a shell, Compose knows no comments, reads `\n` and `\t` as
-/// a line end and a tab, and ends the command at the first operator.
+/// Splits a command into words as Compose does. Unlike a shell, Compose has no comments, reads `\n`
+/// and `\t` as a newline and a tab, and stops at the first operator, such as `;` or `|`.
 ///
 /// Returns `None` if the line ends within quotes or after a backslash.
 fn split_command(line: &str) -> Option<Vec<String>> {
@@ -79,12 +79,13 @@ fn split_command(line: &str) -> Option<Vec<String>> {
             }
             (None, '"' | '\'') => {
                 open_quote = Some(c);
+                // Start a word now, so that empty quotes yield an empty argument.
                 word.get_or_insert_default();
             }
             (Some(quote), _) if quote == c => open_quote = None,
             (None, ' ' | '\t' | '\r' | '\n') => words.extend(word.take()),
             (None, ';' | '&' | '|' | '<' | '>') => {
-                // The number of a stream, as in `2>`, belongs to the operator.
+                // In `2>`, the `2` is part of the operator and not an argument, so drop it.
                 if c == '>' {
                     word.take_if(|word| word.starts_with(|first: char| first.is_ascii_digit()));
                 }
@@ -125,7 +126,7 @@ pub(super) fn nanoseconds(value: &Yaml) -> Result<u64, String> {
         return Ok(0);
     }
 
-    parse_duration(text).ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))
+    parse_duration(text).ok_or_else(|| format!("{text:?} is not a duration such as 1m30s"))
 }
 
 /// Adds up a sequence of numbers with units, in nanoseconds.
@@ -157,7 +158,7 @@ pub(super) fn cpu_millis(value: &Yaml) -> Result<u32, String> {
     let text = text(value)?;
     scale(text, 1_000)
         .and_then(|millis| u32::try_from(millis).ok())
-        .ok_or_else(|| format!("{text:?} is no number of cores such as 0.5"))
+        .ok_or_else(|| format!("{text:?} is not a number of cores such as 0.5"))
 }
 
 /// Returns a size of memory such as `1.5g`, in MiB, rounded up.
@@ -168,7 +169,7 @@ pub(super) fn mebibytes(value: &Yaml) -> Result<u32, String> {
 /// Returns a size such as `1.5g`, in bytes.
 pub(super) fn bytes(value: &Yaml) -> Result<u64, String> {
     let text = text(value)?;
-    parse_size(text).ok_or_else(|| format!("{text:?} is no size of memory such as 512m"))
+    parse_size(text).ok_or_else(|| format!("{text:?} is not a memory size such as 512m"))
 }
 
 fn parse_size(text: &str) -> Option<u64> {

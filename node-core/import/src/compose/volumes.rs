@@ -32,7 +32,8 @@ impl ServiceReader<'_> {
         let VolumeEntry { source, target, mut options } = VolumeEntry::read(entry)?;
         options.retain(|option| !OBSOLETE_OPTIONS.contains(option));
 
-        // With the whole volume, the service could delete the files of other services.
+        // We can't mount part of a volume. Mounting all of it instead would be dangerous, because
+        // the service could then delete other services' files.
         if options.contains(&"subpath") {
             return Err(format!("`subpath` is not supported: give {target} a volume of its own"));
         }
@@ -46,8 +47,8 @@ impl ServiceReader<'_> {
                 service.tmpfs.push(tmpfs(target, entry)?);
                 return Ok(());
             }
-            Some("bind") => self.folder(name, source)?,
-            None if source.starts_with(['.', '/', '~']) => self.folder(name, source)?,
+            Some("bind") => self.bind_source(name, source)?,
+            None if source.starts_with(['.', '/', '~']) => self.bind_source(name, source)?,
             None | Some("volume") if source.is_empty() => {
                 let volume = Mount::anonymous_name(name, target);
                 self.note_changed(name, &format!("the volume at {target} gets the name {volume}"));
@@ -71,8 +72,8 @@ impl ServiceReader<'_> {
         Ok(())
     }
 
-    /// Returns the absolute path of a folder or file of the computer.
-    fn folder(&mut self, name: &str, source: &str) -> Result<String, String> {
+    /// Returns the absolute path for a bind mount, and adds a note if that path doesn't exist.
+    fn bind_source(&mut self, name: &str, source: &str) -> Result<String, String> {
         let path = self.resolve(source)?;
         let text = path.display().to_string();
 
@@ -85,14 +86,14 @@ impl ServiceReader<'_> {
         Ok(text)
     }
 
-    /// Reads the mount classes that `x-covey` states, and resolves their keys to the sources that
-    /// the project uses.
+    /// Reads `x-covey.mounts`, where the user chooses a class for each mount. Its keys are spelled
+    /// as in the file, such as `./data`, and are resolved like the sources of `volumes`.
     pub(super) fn mount_choices(
         &self,
-        stated: &BTreeMap<String, String>,
+        configured: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, MountClass>, String> {
         let mut choices = BTreeMap::new();
-        for (key, class) in stated {
+        for (key, class) in configured {
             let source = if key.starts_with(['.', '/', '~']) {
                 self.resolve(key)?.display().to_string()
             } else {
@@ -106,8 +107,7 @@ impl ServiceReader<'_> {
         Ok(choices)
     }
 
-    /// Returns the source for the volume `key` of the file: a volume of the project, one of the
-    /// engine, or the folder that the volume stands for.
+    /// Looks up the volume `key` in the top-level `volumes`, and returns the source to mount.
     fn named_volume(&mut self, name: &str, key: &str) -> Result<String, String> {
         let definition = self.root.get("volumes").and_then(|volumes| volumes.get(key));
         // A misspelled name would give the service an empty volume in place of its data.
@@ -118,9 +118,9 @@ impl ServiceReader<'_> {
 
         // Older versions of the file format put the name under `external`.
         let external = definition.get("external").filter(|value| value.text() != Some("false"));
-        let stated_name = definition.text_of("name").or_else(|| external?.text_of("name"));
-        let engine_name = match stated_name {
-            Some(stated) => stated.to_owned(),
+        let configured_name = definition.text_of("name").or_else(|| external?.text_of("name"));
+        let engine_name = match configured_name {
+            Some(configured) => configured.to_owned(),
             None if external.is_some() => key.to_owned(),
             None => format!("{}_{key}", self.compose_name),
         };
@@ -134,18 +134,21 @@ impl ServiceReader<'_> {
         let has_driver = definition.text_of("driver").is_some_and(|driver| driver != "local");
 
         let source = if is_bind && let Some(folder) = options.get("device") {
-            self.folder(name, folder)?
+            // The volume is only another name for a folder.
+            self.bind_source(name, folder)?
         } else if external.is_none() && options.is_empty() && !has_driver {
-            // A second stack from the same file has volumes of its own.
+            // An ordinary volume, which the project owns. A stack imported with a prefix is a
+            // second copy, and must not use the original's volume in the engine.
             let is_copy = self.source.options.engine_prefix().is_some();
             let volume = if is_copy { None } else { Some(engine_name) };
             let record = MountRecord { volume, ..MountRecord::default() };
             self.parts.project.mounts.insert(key.to_owned(), record);
             key.to_owned()
         } else {
+            // The volume is external or needs a driver, so it is left to the engine.
             if external.is_none() {
                 let local_options = if has_driver { None } else { Some(options) };
-                self.driver_volume(name, &engine_name, local_options);
+                self.add_driver_volume(name, &engine_name, local_options);
             }
             self.parts.project.external_volumes.insert(engine_name.clone());
             engine_name
@@ -155,8 +158,9 @@ impl ServiceReader<'_> {
         Ok(source)
     }
 
-    /// Records a volume with a driver, or with `options` for the local driver.
-    fn driver_volume(
+    /// Records a volume that needs a driver. `options` are the `driver_opts` for the engine's
+    /// `local` driver, or `None` if the volume uses another driver.
+    fn add_driver_volume(
         &mut self,
         name: &str,
         volume: &str,
@@ -164,14 +168,16 @@ impl ServiceReader<'_> {
     ) {
         let share = options.as_ref().and_then(MountRecord::share_in);
 
-        // Every member can read a specification, so options with a password are not stored.
+        // Covey can create the volume for an NFS or SMB share from its options. But every member
+        // can read a specification, so we don't store options that include a password.
         let driver_options = options.filter(|options| {
             let has_password = options.get("o").is_some_and(|text| text.contains("pass"));
             share.is_some() && !has_password
         });
         if driver_options.is_none() {
             let note = format!(
-                "create the volume {volume} with its driver and options, where Docker lacks it"
+                "create the volume {volume} with its driver and options, on each computer that \
+                 doesn't have it"
             );
             self.notes.add(ImportNoteKind::ToDo, Some(name), note);
         }

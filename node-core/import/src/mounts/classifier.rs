@@ -1,9 +1,12 @@
 //! Choice of a class for each mount of a planned stack.
 //!
 //! The class decides whether the files of a mount get snapshots and follow the stack to another
-//! computer. A mount is identified by its *source*: an absolute path, or the name of a volume. The
-//! sources are classified one after another, because each one that becomes data uses up room for
-//! snapshots, and includes the mounts within it.
+//! computer. Only mounts of the class `Data` do. A mount is identified by its *source*: an absolute
+//! path, or the name of a volume. *Stored* refers to the version of the stack that the cluster
+//! already has.
+//!
+//! The order of classification matters. Each data mount uses up disk space for snapshots, which
+//! leaves less for later ones, and its snapshots include any mounts that are nested in it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +20,7 @@ use crate::plan::{ImportedAgent, PlannedMount};
 
 /// Classification in progress.
 struct Classifier<'a> {
-    /// Project as the file states it.
+    /// The new version of the project, as read from the file.
     project: &'a Project,
     /// Project as the cluster has it; `None` for a new stack.
     stored: Option<&'a Project>,
@@ -48,13 +51,14 @@ impl ImportedAgent {
         let mut outcomes = BTreeMap::new();
         for source in classifier.sources_in_order() {
             let choice = self.mount_choices.get(source).copied();
-            let mut record = classifier.unchosen_record(source);
-            if shared_folders && classifier.is_new_and_outside(source, &record) {
+            let mut record = classifier.stored_or_default_record(source);
+            // With `shared_folders`, the user declares that all computers see the same files.
+            if shared_folders && classifier.is_new_and_external(source, &record) {
                 record.class = MountClass::NetworkShare;
                 record.reason = MountReason::Chosen;
             }
 
-            let obstacle = classifier.choose(source, &mut record, choice).err();
+            let obstacle = classifier.apply_choice(source, &mut record, choice).err();
             let choices = classifier.choices(source, &record);
             outcomes.insert(source.to_owned(), MountOutcome { choices, obstacle });
             classifier.add(source, record);
@@ -66,7 +70,8 @@ impl ImportedAgent {
             self.spec.data.get_or_insert_with(DataFolder::default);
         }
 
-        // The reader of the file has pinned the stack for the system paths that it knows by name.
+        // A stack that mounts part of the system can't move. The compose reader has already pinned
+        // it for well-known paths, but others, such as a socket, show only when we examine them.
         let has_other_system_path = project.mounts.iter().any(|(source, record)| {
             record.class == MountClass::System && SystemPath::of(source).is_none()
         });
@@ -98,12 +103,12 @@ impl ImportedAgent {
 
 /// Sets the home of a project, which is the computer that its paths refer to.
 fn choose_home(project: &mut Project, stored: Option<&Project>, computer: &ComputerFacts) {
-    let is_stated_home = project.home.is_some() && project.home == computer.node;
-    if is_stated_home {
+    let is_already_home = project.home.is_some() && project.home == computer.node;
+    if is_already_home {
         return;
     }
 
-    // This comes first, because `home_of_mounts` reads it.
+    // Default to this computer. Set it now, because `project.home_of_mounts()` below reads it.
     project.home = computer.node;
 
     // A stored stack keeps its home, unless only the new version has mounts that need one.
@@ -126,7 +131,8 @@ impl PlannedMount {
 
         // Data needs room twice: for the files, and for a snapshot. A mount that lies within
         // another one is already counted there.
-        let is_root = class == MountClass::Data && project.data_root_of(&source).0 == source;
+        let (data_root, _) = project.data_root_of(&source);
+        let is_root = class == MountClass::Data && data_root == source;
         let needed_bytes = if is_root { bytes.map(|bytes| bytes.saturating_mul(2)) } else { None };
 
         Self {
@@ -149,8 +155,8 @@ impl<'a> Classifier<'a> {
         Self { project, stored, computer, mounted, records: BTreeMap::new(), used_bytes: 0 }
     }
 
-    /// Returns outer mounts before those within them. Otherwise small ones get the room first, so
-    /// that a film library cannot displace a database.
+    /// Returns the sources with outer mounts before nested ones, and then by size. Small mounts get
+    /// snapshot space first, so that a film library cannot displace a database.
     fn sources_in_order(&self) -> Vec<&'a str> {
         let all = self.project.mount_sources();
         let mut sources = Vec::from_iter(all.iter().copied());
@@ -170,12 +176,12 @@ impl<'a> Classifier<'a> {
     }
 
     /// Returns the stored record of a source, or else its default.
-    fn unchosen_record(&self, source: &str) -> MountRecord {
+    fn stored_or_default_record(&self, source: &str) -> MountRecord {
         if let Some(record) = self.stored_record(source) {
             return record.with_share_of(self.project.mounts.get(source));
         }
 
-        let record = self.located_record(source);
+        let record = self.record_with_current_location(source);
         let (class, reason) = self.default_class(source, &record);
         MountRecord { class, reason, ..record }
     }
@@ -191,14 +197,15 @@ impl<'a> Classifier<'a> {
         Some(MountRecord { class: stored.mount_class(source), ..record })
     }
 
-    /// Returns the record that the file states, with the location that the facts show.
-    fn located_record(&self, source: &str) -> MountRecord {
+    /// Returns the planned record, plus where the source is now: its real path, disk and share.
+    fn record_with_current_location(&self, source: &str) -> MountRecord {
         let mut record = self.project.mounts.get(source).cloned().unwrap_or_default();
         let Some(facts) = self.computer.mounts.get(source) else { return record };
 
         if source.starts_with('/') {
             record.real_path = if facts.path == source { None } else { Some(facts.path.clone()) };
             record.disk.clone_from(&facts.disk);
+            // For a path, only the facts decide whether it is on a share; see below.
             record.share = None;
         }
         if let MountKind::Share(address) = &facts.kind
@@ -229,11 +236,11 @@ impl<'a> Classifier<'a> {
 
         let Some(facts) = facts else {
             let class =
-                if self.is_outside(source) { MountClass::StaysHere } else { MountClass::Data };
+                if self.is_external(source) { MountClass::StaysHere } else { MountClass::Data };
             return (class, MountReason::Unexamined);
         };
 
-        // A mount within a data mount is part of its snapshots, whatever speaks against that.
+        // A mount nested in a data mount ends up in its snapshots anyway, so objections are moot.
         if self.enclosing_data(source).is_none()
             && let Some(reason) = self.objection(source, facts)
         {
@@ -258,8 +265,8 @@ impl<'a> Classifier<'a> {
         if fits { None } else { Some(MountReason::TooLarge) }
     }
 
-    /// Applies the choice of a person to `record`, and checks the result.
-    fn choose(
+    /// Applies the class that the user has chosen, if any, to `record`, and checks the result.
+    fn apply_choice(
         &self,
         source: &str,
         record: &mut MountRecord,
@@ -274,8 +281,10 @@ impl<'a> Classifier<'a> {
 
         let Some(class) = choice else { return self.check(source, record) };
 
-        // A choice confirms a new location, unless that looks like a bare mount point.
-        let located = self.located_record(source);
+        // The source may have moved to another disk or share since it was recorded. By choosing a
+        // class, the user confirms the new location. But an empty folder where a disk or a share
+        // used to be is probably just not mounted, so then we keep the old location.
+        let located = self.record_with_current_location(source);
         let is_plausible = facts.is_some_and(|facts| facts.has_files || record.disk.is_none());
         let is_share_missing = class == MountClass::NetworkShare && located.share.is_none();
         if is_plausible && !is_share_missing {
@@ -288,7 +297,8 @@ impl<'a> Classifier<'a> {
             return Err(format!("{source} can't have the class {}: {cause}", class.keyword()));
         }
 
-        // Choosing a share counts even if the class stays the same: it permits writing to it.
+        // Record the choice of `NetworkShare` even if that is the class already. `check` lets a
+        // stack write to a share only if the user has chosen this class explicitly.
         if class != record.class || class == MountClass::NetworkShare {
             record.class = class;
             record.reason = MountReason::Chosen;
@@ -314,8 +324,8 @@ impl<'a> Classifier<'a> {
             ));
         }
 
-        if let Some(stated) = self.project.mounts.get(source)
-            && let (Some(new), Some(old)) = (&stated.volume, &record.volume)
+        if let Some(planned) = self.project.mounts.get(source)
+            && let (Some(new), Some(old)) = (&planned.volume, &record.volume)
             && new != old
         {
             return Err(format!(
@@ -379,7 +389,8 @@ impl<'a> Classifier<'a> {
 
     /// Returns the classes that the user can choose for a source.
     fn choices(&self, source: &str, record: &MountRecord) -> Vec<MountClass> {
-        // The facts of a stored mount are gathered only once a person has chosen.
+        // A stored mount is examined only after the user has chosen a class for it. Until then we
+        // lack the facts to rule classes out, so we offer all that its record allows.
         let is_fixed = record.class == MountClass::Data
             && (record.reason == MountReason::Unexamined || self.enclosing_data(source).is_some());
         if self.stored_record(source).is_some() && !is_fixed {
@@ -392,7 +403,7 @@ impl<'a> Classifier<'a> {
             .collect()
     }
 
-    /// Returns a mount of the class data whose snapshots contain `source`.
+    /// Returns the data mount in which `source` is nested, if any.
     fn enclosing_data(&self, source: &str) -> Option<&str> {
         self.records
             .iter()
@@ -413,20 +424,21 @@ impl<'a> Classifier<'a> {
 
     /// Returns the path of a source without symbolic links, and the mount point of its disk.
     fn location(&self, source: &str) -> (String, Option<String>) {
-        let record = self.stored_record(source).unwrap_or_else(|| self.located_record(source));
+        let record =
+            self.stored_record(source).unwrap_or_else(|| self.record_with_current_location(source));
         let path = record.real_path.unwrap_or_else(|| source.to_owned());
         (path, record.disk)
     }
 
-    /// Whether the stack gains a mount that is neither Covey's own nor part of the system.
-    fn is_new_and_outside(&self, source: &str, record: &MountRecord) -> bool {
-        self.is_outside(source)
+    /// Whether `source` is a newly added path or external volume, and not part of the system.
+    fn is_new_and_external(&self, source: &str, record: &MountRecord) -> bool {
+        self.is_external(source)
             && record.class != MountClass::System
             && self.stored_record(source).is_none()
     }
 
-    /// Returns `true` for a source that Covey cannot create in its own folder.
-    fn is_outside(&self, source: &str) -> bool {
+    /// Whether `source` is a path or an external volume, rather than a volume that the stack owns.
+    fn is_external(&self, source: &str) -> bool {
         source.starts_with('/') || self.project.external_volumes.contains(source)
     }
 

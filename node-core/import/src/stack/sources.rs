@@ -33,7 +33,7 @@ const SHELL_VARIABLES: [&str; 2] = ["HOME", "PWD"];
 pub struct StackSources {
     /// Absolute path of the first compose file.
     pub file: PathBuf,
-    /// Folder in which relative paths begin.
+    /// Folder against which relative paths are resolved.
     pub folder: PathBuf,
     /// Files that the plan has looked for, by absolute path.
     pub files: BTreeMap<PathBuf, SourceFile>,
@@ -76,7 +76,7 @@ impl StackSources {
     /// it for each version.
     pub const MAX_LEN: usize = 512 << 10;
 
-    /// Returns the inputs that an import has used; `None` for a text without a folder.
+    /// Collects the inputs that an import has used; `None` if the file's folder is unknown.
     pub(crate) fn of(source: &ImportSource<'_>, variables: &Variables) -> Option<Self> {
         let options = source.options;
 
@@ -172,13 +172,16 @@ impl StackSources {
         self.environment.extend(defaults);
     }
 
-    /// Returns the path of the file with the values for references: `.env` by default.
+    /// Returns the path of the file that supplies `${NAME}` references: `.env` by default.
     #[must_use]
     pub fn dot_env(&self) -> PathBuf {
         self.env_files.last().cloned().unwrap_or_else(|| self.folder.join(".env"))
     }
 
-    /// Sets the text of a file. The next plan finds the purpose of a new file, or drops the file.
+    /// Sets the text of a file.
+    ///
+    /// A new file's role is only a placeholder. The next plan records the real role when it reads
+    /// the file, or drops the file if nothing refers to it.
     pub fn set_file(&mut self, path: &Path, text: String) {
         let new_file = SourceFile { kind: FileRole::Variables, text: None };
         self.files.entry(self.folder.join(path)).or_insert(new_file).text = Some(text);
@@ -196,7 +199,7 @@ impl StackSources {
         self.set_file(&path, env_file::assign(text.unwrap_or_default(), name, value));
     }
 
-    /// Returns the files from which Compose runs the same stack, by absolute path.
+    /// Returns the files to write to disk so that plain Compose runs the same stack, by path.
     #[must_use]
     pub fn files_to_write(&self) -> BTreeMap<PathBuf, String> {
         self.merged_files()
@@ -211,12 +214,13 @@ impl StackSources {
         path.strip_prefix(&self.folder).unwrap_or(path).display().to_string()
     }
 
-    /// Returns the files, with the variables of the environment written into `.env`.
+    /// Returns the files, with the values that came from the user's shell written into `.env`. The
+    /// result describes the stack without depending on that shell.
     pub(super) fn merged_files(&self) -> BTreeMap<PathBuf, SourceFile> {
         let mut merged = Self { environment: BTreeMap::new(), ..self.clone() };
         for (name, value) in &self.environment {
-            let is_stated = merged.values().get(name) == Some(value);
-            if !is_stated && !SHELL_VARIABLES.contains(&name.as_str()) {
+            let is_in_file = merged.values().get(name) == Some(value);
+            if !is_in_file && !SHELL_VARIABLES.contains(&name.as_str()) {
                 merged.set_variable(&self.dot_env(), name, Some(value));
             }
         }

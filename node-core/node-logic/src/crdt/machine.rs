@@ -1,9 +1,12 @@
 //! State machine of CRDT counters and variables.
 //!
-//! A command never changes the entries of other nodes: it replaces this node's own *entry* for the
-//! counter or variable (C1). The new entry gets a *stamp* from the hybrid clock, and is visible to
-//! local reads at once. [`CrdtState::on_append`] ties it to a disk write, and only
-//! [`CrdtState::on_appended`] releases it to the gossip (C2).
+//! Each node has its own *entry* for a counter or variable, and a command only ever replaces this
+//! node's entry. The new entry gets a *stamp*, a timestamp from the hybrid clock, and local reads
+//! see it at once.
+//!
+//! Other nodes must not see the entry before it is on disk, or a crash could take back a change
+//! that they have already read (invariant C2 in `crdt`). So [`CrdtState::on_append`] notes which
+//! disk write holds the entry, and [`CrdtState::on_appended`] releases it to the gossip afterwards.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,7 +35,7 @@ use crate::{
 type StampedEntry = (SharedKey, Stamp, SharedValue);
 
 /// CRDT counters and variables of this node. Holds back the node's own entries until they are on
-/// disk (C2).
+/// disk.
 #[derive(Debug)]
 pub struct CrdtState {
     pub(super) me: NodeId,
@@ -43,7 +46,7 @@ pub struct CrdtState {
     pub(super) index: CrdtIndex,
     /// Entries written while the node handles the current input, which have no disk write yet.
     step_entries: Vec<StampedEntry>,
-    /// Entries of pending disk writes.
+    /// Entries that are being written to disk, by the ticket that identifies the write.
     unsynced: BTreeMap<Ticket, Vec<StampedEntry>>,
     /// Latest entry of this node under each key that is not on disk yet. Local reads see these
     /// entries before they are published.
@@ -172,8 +175,13 @@ impl CrdtState {
             return Err(CoordinationError::Overflow { counter });
         };
 
-        let writer = self.writer(now, out);
-        self.write(now, SharedKey::Tally(counter, writer), SharedValue::Tally(tally), out);
+        let writer = self.ensure_writer_id(now, out);
+        self.store_own_entry(
+            now,
+            SharedKey::Tally(counter, writer),
+            SharedValue::Tally(tally),
+            out,
+        );
         Ok(CrdtOutcome::Counted { value })
     }
 
@@ -194,7 +202,8 @@ impl CrdtState {
         let version = if current.is_some() { entries.version() } else { 0 };
         command.check_version(&variable, version)?;
 
-        // Only a registration sets the terms. A removal is a write without a value.
+        // Only a registration sets the terms: who may write, which values are valid, and how they
+        // merge. A removal is a write without a value.
         let current_terms = current.map(|current| current.merge);
         let (value, merge) = match command {
             VariableCommand::Register { value, merge } => (Some(value), merge),
@@ -227,12 +236,17 @@ impl CrdtState {
         }
 
         let is_erase = value.is_none();
-        let writer = self.writer(now, out);
+        let writer = self.ensure_writer_id(now, out);
         let stamp = out.stamp(now);
         let at = (stamp.wall, stamp.counter);
         let clock = entries.clock(writer);
         let entry = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
-        self.write(now, SharedKey::Variable(variable.clone(), writer), to_shared_value(entry), out);
+        self.store_own_entry(
+            now,
+            SharedKey::Variable(variable.clone(), writer),
+            to_shared_value(entry),
+            out,
+        );
 
         if is_erase {
             return Ok(CrdtOutcome::Erased);
@@ -240,8 +254,10 @@ impl CrdtState {
         Ok(CrdtOutcome::Wrote { version: self.variable_entries(&variable, gossip).version() })
     }
 
-    /// Indexes a changed entry. Withdraws a write of this node that is now superseded, so that no
-    /// node has to keep its value.
+    /// Indexes an entry that has changed in the gossip.
+    ///
+    /// If the entry supersedes this node's own write of a variable, that write is replaced with a
+    /// tombstone, so that no node has to keep storing the old value.
     pub fn on_internal_event(
         &mut self,
         now: Now,
@@ -261,11 +277,11 @@ impl CrdtState {
             // The tombstone keeps the number of writes, so that the version does not go back.
             let tombstone = VariableEntry::Withdrawn { count: entries.write_count(writer) };
             let own_key = SharedKey::Variable(variable.clone(), writer);
-            self.write(now, own_key, to_shared_value(tombstone), out);
+            self.store_own_entry(now, own_key, to_shared_value(tombstone), out);
         }
     }
 
-    /// Assigns the entries of this step to the disk write `ticket`.
+    /// Notes that the disk write `ticket` holds the entries written during the current input.
     pub fn on_append(&mut self, ticket: Ticket) {
         if !self.step_entries.is_empty() {
             self.unsynced.insert(ticket, std::mem::take(&mut self.step_entries));
@@ -293,7 +309,7 @@ impl CrdtState {
     }
 
     /// Returns the writer id of this node, and creates and stores the id before the first write.
-    fn writer(&mut self, now: Now, out: &mut Outbox) -> WriterId {
+    fn ensure_writer_id(&mut self, now: Now, out: &mut Outbox) -> WriterId {
         if let Some(writer) = self.own_id() {
             return writer;
         }
@@ -305,7 +321,7 @@ impl CrdtState {
     }
 
     /// Sends an entry of this node to the disk, and shows it to local reads without publishing it.
-    fn write(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
+    fn store_own_entry(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
         out.record(StoreRecord::Shared(SharedWrite::new(key.clone(), stamp, value.clone())));
 

@@ -1,6 +1,6 @@
 //! Commands by which a user decides about an agent's data.
 //!
-//! Some decisions can lose data, so the cluster leaves them to a person (D1, D4). One is to stop
+//! Two decisions can lose data, so the cluster leaves them to a person. One is to stop
 //! waiting for the *holder*, the node that used the folder last. The other is to delete a *tip*, a
 //! snapshot from which no other snapshot descends. Both commands are checked against the *lineage*,
 //! the ancestry of the agent's snapshots on all members.
@@ -14,15 +14,17 @@ use covey_types::{
 };
 
 use crate::{
-    data_folders::{DataError, DataService, takeover::restate},
+    data_folders::{DataError, DataService, takeover::with_state},
     outbox::Outbox,
     records::{Discarded, SharedKey, SharedValue},
     supervision::{DataGate, Lineage, LocalView, discarded},
 };
 
 impl DataService {
-    /// Declares the absent holder of a waiting agent lost. The agent continues from the newest
-    /// snapshot of a present member. Later data of the holder becomes a conflict when it returns.
+    /// Declares an offline holder lost, so that the agent stops waiting for it.
+    ///
+    /// The agent continues from the newest snapshot on any online member. If the holder comes back
+    /// with later changes, they are kept as a conflict.
     ///
     /// # Errors
     ///
@@ -42,16 +44,19 @@ impl DataService {
             return Err(DataError::NotWaiting { name });
         };
 
-        // A stack with original folders cannot continue elsewhere without a snapshot (D6).
+        // A stack that works in a person's own folders must not start elsewhere with empty ones, so
+        // it needs a snapshot of them (invariant D6 in `data_folders`).
         if lineage.needs_originals() {
             return Err(DataError::NoCopy { name });
         }
 
-        // If the record of the agent's first files never arrived, no holder is known. The awaited
-        // node then counts as the first holder.
-        let origin = Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };
-        let holder = lineage.holder().unwrap_or(&origin);
-        self.touch(view.now, &name).holder = Some(restate(holder, HolderState::Lost(version)));
+        // An agent can be created with files, and the node that has them may go offline before it
+        // has reported them. No holder is known then, so that node counts as the first holder.
+        let first_holder =
+            Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };
+        let holder = lineage.holder().unwrap_or(&first_holder);
+        self.mark_dirty(view.now, &name).holder =
+            Some(with_state(holder, HolderState::Lost(version)));
 
         out.event_by(actor, EventKind::DataLossAccepted { name, node });
         Ok(())
@@ -75,7 +80,8 @@ impl DataService {
             return Err(DataError::NotDiscardable { name, id });
         };
 
-        // In a conflict, both sides may share ancestors, which the surviving side still needs.
+        // The two sides of a conflict may share ancestors. Naming the surviving version keeps those
+        // from being deleted too. The data of a removed agent has no surviving side.
         let kept_version =
             if lineage.is_current(&tip.version) { lineage.head_version() } else { None };
 

@@ -1,11 +1,20 @@
 //! State machine of the data service, which reconciles this node's catalogs with the members'.
 //!
-//! The *host* is the part of the node that owns the files; it reports a *catalog* of each agent's
-//! folder and snapshots. The records of all members form the agent's *lineage*, which names the
-//! *holder* (the node that used the folder last) and the *head* (the snapshot to continue from).
-//! Inputs mark agents as dirty, and `advance` then decides what the host has to do for each, such
-//! as fetching a snapshot of which this node is a *keeper*, one of the two nodes meant to store it.
-//! Labels such as D1 refer to the invariants in the parent module.
+//! The *host* is the part of the node that owns the files. It reports a *catalog* of each agent's
+//! folder and snapshots, and this service publishes a summary of it as a *record*. Inputs mark
+//! agents as dirty, and `advance` then decides what the host has to fetch, snapshot or delete.
+//!
+//! # Terms
+//!
+//! - The *lineage* combines the records of all members. Its *gate* says who may start the agent.
+//! - The *holder* is the node that used the folder last. The folder is *open* while it may have
+//!   changes that are in no snapshot, and *closed* after its final snapshot.
+//! - A *tip* is a snapshot without a descendant. The *head* is the tip that the agent continues
+//!   from, and tips that have diverged from it are *conflicts*.
+//! - The *keepers* of a tip are the two nodes that are meant to store it.
+//! - A *trial* is the first run of a new version after an update. If it fails, its changes to the
+//!   data are undone.
+//! - A member is *present* while it is online, and *absent* otherwise.
 
 mod copies;
 mod originals;
@@ -33,9 +42,9 @@ use crate::{
         DataRisk, DataStatus, DataWait,
         local::LocalData,
         replacement, rollback,
-        standby::{keepers, obsolete_snapshots, spare_folder},
+        standby::{deletable_folder, keepers, obsolete_snapshots},
         status::is_only_on,
-        takeover::{LossEvidence, refutation, restate, takeover_wait, verdict},
+        takeover::{LossEvidence, refutation, takeover_wait, verdict, with_state},
     },
     membership::Loss,
     outbox::{Effect, InternalEvent, Liveness, Outbox},
@@ -54,8 +63,8 @@ pub struct DataService {
     agents: BTreeMap<Name, LocalData>,
     /// Agents to evaluate.
     dirty: BTreeSet<Name>,
-    /// Members with which this node has synchronized its records since they became present, and
-    /// since this node last resumed.
+    /// Members whose records this node has synchronized since they last came online, and since this
+    /// node last woke from sleep.
     synced: BTreeSet<NodeId>,
     /// `true` from a sweep until its evaluations are done.
     is_sweeping: bool,
@@ -70,7 +79,8 @@ struct Evaluation<'a> {
     /// Desired state; `None` for an agent that was removed, or has no data folder.
     desired: Option<DesiredState<'a>>,
     lineage: Lineage<'a>,
-    /// See [`LossEvidence::is_informed`].
+    /// Whether this node has synchronized its records with the holder; see
+    /// [`LossEvidence::is_informed`].
     is_informed: bool,
     candidates: &'a [PlacementCandidate<'a>],
     view: LocalView<'a>,
@@ -101,10 +111,11 @@ impl DataService {
 
     /// Publishes the catalogs on the disk, before any agent is placed.
     pub fn begin(&mut self, view: LocalView<'_>, out: &mut Outbox) {
-        // An order may concern an agent of which no member has data yet.
+        // Agents without a catalog may need tracking too: their files may be about to be replaced,
+        // or they may have been created with files that no member has reported yet.
         for (key, _) in view.gossip.shared().iter() {
             if let SharedKey::Replacement(name) = key {
-                self.touch(view.now, name);
+                self.mark_dirty(view.now, name);
             } else if let SharedKey::Spec(name) = key {
                 self.expect_first_data(name, view);
             }
@@ -121,7 +132,7 @@ impl DataService {
             out.event(EventKind::DataHistoryShed { name: name.clone(), count });
         }
 
-        let local = self.touch(now, name);
+        let local = self.mark_dirty(now, name);
         local.on_report(now.at, report);
         publish(name, local, out);
     }
@@ -134,8 +145,8 @@ impl DataService {
         }
     }
 
-    /// Returns the data of an agent, and marks it for evaluation.
-    pub(super) fn touch(&mut self, now: Now, name: &Name) -> &mut LocalData {
+    /// Marks an agent for evaluation and returns its data, which is created if the agent is new.
+    pub(super) fn mark_dirty(&mut self, now: Now, name: &Name) -> &mut LocalData {
         self.dirty.insert(name.clone());
         self.agents.entry(name.clone()).or_insert_with(|| LocalData::new(now.at, Arc::default()))
     }
@@ -147,7 +158,7 @@ impl DataService {
             && intent.has_first_data
         {
             for instance in spec.instances() {
-                self.touch(view.now, &instance);
+                self.mark_dirty(view.now, &instance);
             }
         }
     }
@@ -163,7 +174,7 @@ impl DataService {
             InternalEvent::RecordChanged(node, NodeRecordKey::Data(name))
                 if *node != self.me || self.agents.contains_key(name) =>
             {
-                self.touch(view.now, name);
+                self.mark_dirty(view.now, name);
             }
             InternalEvent::RecordChanged(_, NodeRecordKey::Agent(name))
             | InternalEvent::SharedChanged(
@@ -172,7 +183,7 @@ impl DataService {
                 self.dirty.insert(name.clone());
             }
             InternalEvent::SharedChanged(SharedKey::Replacement(name)) => {
-                self.touch(view.now, name);
+                self.mark_dirty(view.now, name);
             }
             InternalEvent::SharedChanged(SharedKey::Spec(name) | SharedKey::Intent(name)) => {
                 self.expect_first_data(name, view);
@@ -204,8 +215,9 @@ impl DataService {
 
     /// Passes the agent's data to an instance that starts here.
     ///
-    /// A restart does not go through placement again, so this node may no longer be allowed to
-    /// start the agent, or another version may be in effect. In that case the instance is released.
+    /// An instance that restarts does not go through placement again. By now, this node may no
+    /// longer be allowed to start the agent, or the agent's specification may have changed. In that
+    /// case the instance gets no data, and supervision is told to give it up.
     fn provide_data(&self, spec: &AgentSpec, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
         let name = &spec.name;
         let lineage = Lineage::of(name, view);
@@ -244,7 +256,8 @@ impl DataService {
             return None;
         }
 
-        // The containers of a stack may still run, after a restart of this node or in an update.
+        // A stack's containers may still be running, after a restart of this node or during an
+        // update. The new instance then continues in the open folder that they use.
         let is_continued = spec.outlives_node() && lineage.gate() == DataGate::Closing(self.me);
         let mut start = if is_continued {
             lineage.continuation_on(self.me)?
@@ -268,8 +281,9 @@ impl DataService {
                 return None;
             }
 
-            // The changes of a failed trial are in no snapshot, so they cannot be set aside yet.
-            // The host refuses an undo without a snapshot.
+            // A failed trial has to be undone, but its changes are in no snapshot, so the undo
+            // would destroy them. Asking for an undo without a snapshot makes the host refuse the
+            // start.
             if has_unsaved_changes
                 && let Some(local) = self.agents.get(name)
                 && let Some(trial) = local.catalog.trial
@@ -279,7 +293,8 @@ impl DataService {
                 start.undoes_trial = true;
             }
 
-            // An undo needs the last snapshot, for which all services stop.
+            // An undo needs a final snapshot, and all containers have to stop for that. So the
+            // instance cannot continue with the running ones.
             if is_continued && start.undoes_trial {
                 return None;
             }
@@ -342,6 +357,9 @@ impl DataService {
                 view,
             };
             evaluation.update_local(local);
+
+            // Just after a start or a sleep, this node may have outdated records. It makes no
+            // decisions until it has settled, that is, has had the chance to catch up.
             if supervision.is_settled() && !supervision.is_leaving() {
                 evaluation.decide_holder(local, is_sweeping);
             }
@@ -358,7 +376,8 @@ impl DataService {
             }
         }
 
-        // A takeover needs current records of the holder, so they are requested while it is there.
+        // If a holder fails, this node can declare it lost only if it had up-to-date records of it.
+        // So it asks for a synchronization now, while the holder is still online.
         for node in unsynced_holders {
             if view.membership.is_present(node) {
                 out.internal_event(InternalEvent::Outdated(node));
@@ -368,8 +387,9 @@ impl DataService {
 
     /// Returns `true` if this node can leave without stranding data.
     ///
-    /// For each agent whose holder or only source is this node, another keeper must store the head
-    /// and know the current holder, unless there is no other keeper.
+    /// This concerns the agents for which this node is the holder, or has the only copy of the
+    /// head. For each, another keeper must store the head and know the current holder. If there is
+    /// no other keeper, waiting would not help, so the agent does not count.
     #[must_use]
     pub fn is_handed_over(&self, supervision: &Supervision, view: LocalView<'_>) -> bool {
         let candidates = supervision.candidates(view);
@@ -400,7 +420,8 @@ impl DataService {
         true
     }
 
-    /// Returns the agents whose head only this node stores, while a keeper that stays fetches it.
+    /// Returns the agents whose head is stored only here, and is due to be fetched by another node.
+    /// Cordoned nodes are not counted as receivers, because they are being emptied themselves.
     #[must_use]
     pub fn outgoing_copies(&self, supervision: &Supervision, view: LocalView<'_>) -> Vec<Name> {
         let mut candidates = supervision.candidates(view);
@@ -482,8 +503,8 @@ impl DataService {
         })
     }
 
-    /// Returns the agents whose data the loss of `node` would destroy, or set back by more than the
-    /// changes that a takeover may lose.
+    /// Returns the agents that would lose data if `node` failed for good. The most recent changes,
+    /// which any takeover is allowed to lose, do not count.
     #[must_use]
     pub fn only_on(&self, node: NodeId, view: LocalView<'_>) -> Vec<Name> {
         self.names().filter(|name| Self::is_only_on(name, node, view)).cloned().collect()
@@ -497,8 +518,8 @@ impl DataService {
 }
 
 impl Evaluation<'_> {
-    /// Adopts the latest holder that any member knows, and updates the start of the wait and of the
-    /// risk.
+    /// Adopts the latest holder that any member knows. Also tracks since when the agent has waited
+    /// for an absent holder, and from when a missing second copy is reported as a risk.
     fn update_local(&self, local: &mut LocalData) {
         let now = self.view.now.at;
         let lineage = &self.lineage;
@@ -526,18 +547,19 @@ impl Evaluation<'_> {
             return;
         }
 
-        // The earlier time is kept, so that stopping the agent does not hide a risk that is already
-        // reported behind a new grace time.
+        // A stopped agent gets a grace period, and a running one does not. Keep the earlier time,
+        // or stopping the agent would hide a risk that is already being reported.
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
         let due = if is_running { now } else { now + DataService::COPY_GRACE };
         local.risk_from = Some(local.risk_from.unwrap_or(due).min(due));
     }
 
-    /// Changes the state of the holder: releases it, declares it lost, or refutes such a statement
-    /// about this node.
+    /// Decides whether other nodes may continue without the holder, by marking it as released or
+    /// lost. If others have wrongly marked this node in that way, corrects them instead.
     ///
-    /// A holder that is lost already is judged again only during a sweep. Otherwise members that
-    /// reach different snapshots would contradict each other endlessly.
+    /// Marking a holder as lost names the snapshot to continue from. Members that can reach
+    /// different snapshots would overwrite each other's choice in a tight loop, so an existing
+    /// choice is reconsidered only once per sweep.
     fn decide_holder(&self, local: &mut LocalData, is_sweeping: bool) {
         let Some(desired) = &self.desired else { return };
         let Some(holder) = self.lineage.holder() else { return };
@@ -545,7 +567,8 @@ impl Evaluation<'_> {
             return;
         }
 
-        // An instance that runs here disproves the claim that this node no longer holds the data.
+        // The others may believe that this node has given up the data, although the agent is still
+        // running here.
         if self.phase() == Some(AgentPhase::Running)
             && let Some(folder) = &local.catalog.folder
             && let Some(refuting_holder) = refutation(self.me, folder, holder, self.view.membership)
@@ -554,18 +577,19 @@ impl Evaluation<'_> {
             return;
         }
 
-        // Only a user can start a stopped agent again, so its closed folder stays unchanged and can
-        // be released.
+        // Only a user can start a stopped agent again, so the holder will not reopen the folder on
+        // its own. It is therefore safe to let any node continue from the final snapshot.
         if !desired.intent.run
             && let HolderState::Closed(last) = &holder.state
         {
-            local.holder = Some(restate(holder, HolderState::Released(last.clone())));
+            local.holder = Some(with_state(holder, HolderState::Released(last.clone())));
             return;
         }
 
         // The remaining case is an agent that waits for an absent holder.
         let Some(since) = local.waiting_since else { return };
         let may_judge = is_sweeping || !matches!(holder.state, HolderState::Lost(_));
+        // `lease_hold` delays the takeover of a stack whose containers may still be running.
         if !may_judge || lease_hold(self.view, desired, holder.node).is_some() {
             return;
         }
@@ -576,7 +600,7 @@ impl Evaluation<'_> {
         if let Some(state) = verdict(&self.lineage, desired, evidence, self.view)
             && state != holder.state
         {
-            local.holder = Some(restate(holder, state));
+            local.holder = Some(with_state(holder, state));
         }
     }
 
@@ -630,13 +654,14 @@ impl Evaluation<'_> {
     ) {
         let catalog = &local.catalog;
         if !self.is_in_use()
-            && let Some(version) = spare_folder(self.me, catalog, &self.lineage)
+            && let Some(version) = deletable_folder(self.me, catalog, &self.lineage)
         {
             operations.push(DataOperation::Retire(version.clone()));
         }
 
-        let former_keeper_at = if keeps_head { None } else { Some(self.view.now.wall) };
-        let obsolete_ids = obsolete_snapshots(self.me, catalog, &self.lineage, former_keeper_at);
+        // A keeper of the head retains the history too. Other nodes let old snapshots expire.
+        let expire_history_at = if keeps_head { None } else { Some(self.view.now.wall) };
+        let obsolete_ids = obsolete_snapshots(self.me, catalog, &self.lineage, expire_history_at);
         let is_empty = catalog.snapshots.is_empty() && catalog.folder.is_none();
 
         if !obsolete_ids.is_empty() {
@@ -651,8 +676,8 @@ impl Evaluation<'_> {
 
     /// Lets the host delete the files that it keeps ready for a takeover, once they are of no use.
     fn update_standby(&self, local: &mut LocalData, keeps_head: bool, out: &mut Outbox) {
-        // A folder leaves standby files behind when it is retired, and so does an instance whose
-        // move fails. The flag is set in advance, so that `EndStandby` cleans them up.
+        // Retiring a folder turns it into standby files, and a failed move leaves some behind too.
+        // Set the flag now, so that they are cleaned up below once the folder or instance is gone.
         if local.catalog.folder.is_some() || self.is_in_use() {
             local.is_standby = true;
             return;
@@ -706,7 +731,7 @@ impl Evaluation<'_> {
 
             let is_stored = local.catalog.tips().any(|own_tip| own_tip.includes(tip));
             if !is_stored && local.begin_fetch(self.view.now.at) {
-                // Only the head is also kept as standby files.
+                // A takeover starts from the head, so only the head is unpacked in advance.
                 local.is_standby |= is_head;
                 let operation = DataOperation::Fetch {
                     snapshot: Box::new(tip.clone()),
@@ -720,7 +745,8 @@ impl Evaluation<'_> {
         keeps_head
     }
 
-    /// Returns the operation that ends a passed trial, after which its first files may be deleted.
+    /// Returns the operation that ends a trial once it has passed. The host then no longer has to
+    /// keep the files from before the trial for an undo.
     fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
         let trial = catalog.trial?;
         let has_passed = is_data_final(self.view.gossip, self.name, trial.update);
@@ -747,7 +773,8 @@ impl Evaluation<'_> {
     }
 }
 
-/// Lets the first data folder of a program begin with the files that it wrote without one.
+/// Handles a program that gets a data folder after it has run without one. The new folder then
+/// starts with the files that the program left in its temporary folder, instead of being empty.
 fn adopt_written_files(start: &mut DataStart, desired: &DesiredState<'_>, view: LocalView<'_>) {
     if !start.version().is_empty() {
         return;

@@ -1,9 +1,14 @@
 //! Replacement of an agent's files, as desired state.
 //!
-//! A person who restores or replaces files writes an *order*, a shared value, and does not stop the
-//! agent. The order names its *executor*, usually the *holder* (the node that used the folder
-//! last), which fetches the new files while the agent runs. Only then does supervision stop the
-//! agent, until the executor has overwritten the order with its outcome.
+//! When a person restores or replaces files, their node (the *signer*) publishes an *order* through
+//! the gossip. The order names an *executor*, usually the *holder*, the node that used the folder
+//! last. The executor then works in three steps:
+//!
+//! 1. It fetches the new files, while the agent keeps running.
+//! 2. Once supervision has stopped the agent and the old files are in a snapshot, it applies them.
+//! 3. It overwrites the order with the outcome, which lets the agent start again.
+//!
+//! In identifiers, *present* means online.
 
 use std::{sync::Arc, time::Duration};
 
@@ -28,15 +33,16 @@ use crate::{
     },
 };
 
-/// Age of a snapshot from which the signer of an order must have known it. Gossip takes seconds.
+/// A snapshot that the signer did not know may be this old before the order counts as delayed.
+/// Gossip normally takes only seconds.
 const MAX_UNKNOWN_AGE: Duration = Duration::from_mins(1);
-/// Number of snapshots that an agent may take while an order travels: one per second at most.
+/// Number of snapshots that may be taken, at one per second, during a normal delivery of an order.
 const MAX_UNKNOWN_SNAPSHOTS: usize = 3;
 
 /// Progress of a replacement, for the client that waits for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplacementProgress {
-    /// The executor is present, and has not finished.
+    /// The executor is online, and has not finished.
     Pending,
     /// The agent continues with the new files.
     Done,
@@ -47,7 +53,7 @@ pub enum ReplacementProgress {
 }
 
 impl DataService {
-    /// Orders a replacement. The holder executes it if present, otherwise a node that may store the
+    /// Orders a replacement. The holder executes it if online, otherwise a node that may store the
     /// agent's data.
     pub(crate) fn order_replacement(
         actor: NodeId,
@@ -61,9 +67,9 @@ impl DataService {
         Ok(())
     }
 
-    /// Writes an order of [`Self::plan_replacement`].
+    /// Publishes an order that [`Self::plan_replacement`] returned.
     pub(crate) fn submit_replacement(name: Name, order: ReplacementOrder, out: &mut Outbox) {
-        write(name, ReplacementRecord::Ordered(Box::new(order)), out);
+        publish_record(name, ReplacementRecord::Ordered(Box::new(order)), out);
     }
 
     /// Returns the order of a replacement without writing it.
@@ -80,7 +86,7 @@ impl DataService {
             return Err(DataError::NoFolder { name });
         };
         if let DataGate::Awaits(node) = lineage.gate() {
-            return Err(DataError::HolderAbsent { name, node: title(node, view) });
+            return Err(DataError::HolderAbsent { name, node: display_name(node, view) });
         }
 
         // An order whose executor has vanished does not block a new order.
@@ -93,44 +99,48 @@ impl DataService {
         let Some(executor) = choose_executor(actor, &desired, &lineage, view) else {
             return Err(DataError::NoKeeper { name });
         };
-        check_right(&name, executor, actor, view)?;
+        check_permission(&name, executor, actor, view)?;
 
         let holder = lineage.holder().map(|holder| (holder.node, holder.term));
         Ok(ReplacementOrder { replacement, executor, head, holder })
     }
 
-    /// Records the failure of an operation whose client has left. An open order stays.
+    /// Records that an operation has failed after its client disconnected.
+    ///
+    /// Failures and orders are stored under the same key. If an order is in progress, the failure
+    /// is only logged as an event, so that it does not overwrite the order.
     pub(crate) fn report_failure(name: Name, reason: &str, view: LocalView<'_>, out: &mut Outbox) {
         if open_order(view.gossip, &name).is_none() {
-            fail(name, None, reason, out);
+            let order_id = None;
+            record_failure(name, order_id, reason, out);
         } else {
             out.event(EventKind::DataOperationFailed { name, reason: Excerpt::new(reason) });
         }
     }
 
-    /// Deletes the record of a failure, and with it the problem.
+    /// Deletes the record of a failure, so that it is no longer shown as a problem.
     pub(crate) fn dismiss_failure(name: Name, view: LocalView<'_>, out: &mut Outbox) {
         if let Some((_, ReplacementRecord::Failed { .. })) = replacement_of(view.gossip, &name) {
             out.write_shared(SharedKey::Replacement(name), SharedValue::Deleted);
         }
     }
 
-    /// Returns the progress of the replacement with the id `wanted`.
-    pub(crate) fn progress(name: &Name, wanted: u64, view: LocalView<'_>) -> ReplacementProgress {
-        let is_applied = view
-            .roster
-            .iter()
-            .filter_map(|(node, _)| data_record(view.gossip, node, name))
-            .any(|record| record.replacement == Some(ReplacementStage::Applied { id: wanted }));
+    /// Returns the progress of the replacement with the id `order_id`.
+    pub(crate) fn progress(name: &Name, order_id: u64, view: LocalView<'_>) -> ReplacementProgress {
+        let is_applied =
+            view.roster.iter().filter_map(|(node, _)| data_record(view.gossip, node, name)).any(
+                |record| record.replacement == Some(ReplacementStage::Applied { id: order_id }),
+            );
 
         let executor = match replacement_of(view.gossip, name) {
-            Some((_, ReplacementRecord::Ordered(order))) if order.replacement.id == wanted => {
+            Some((_, ReplacementRecord::Ordered(order))) if order.replacement.id == order_id => {
                 order.executor
             }
             _ if is_applied => return ReplacementProgress::Done,
-            // The outcome has arrived ahead of the executor's record of the new files.
-            Some((stamp, ReplacementRecord::Done { id, .. })) if *id == wanted => stamp.node,
-            Some((_, ReplacementRecord::Failed { id, reason })) if *id == Some(wanted) => {
+            // The executor has finished, but its record of the new files has not arrived here yet.
+            // The replacement counts as pending until it does.
+            Some((stamp, ReplacementRecord::Done { id, .. })) if *id == order_id => stamp.node,
+            Some((_, ReplacementRecord::Failed { id, reason })) if *id == Some(order_id) => {
                 return ReplacementProgress::Failed(reason.as_str().to_owned());
             }
             _ => {
@@ -141,11 +151,14 @@ impl DataService {
         if view.membership.is_present(executor) {
             return ReplacementProgress::Pending;
         }
-        ReplacementProgress::Unknown(format!("{} is no longer reachable", title(executor, view)))
+        ReplacementProgress::Unknown(format!(
+            "{} is no longer reachable",
+            display_name(executor, view)
+        ))
     }
 }
 
-/// Returns the first present member among the holder, the pinned node, `actor` and the other
+/// Returns the first online member among the holder, the pinned node, `actor` and the other
 /// members. Apart from the holder, a node qualifies only if it may store the agent's data.
 fn choose_executor(
     actor: NodeId,
@@ -200,18 +213,19 @@ pub(super) fn advance(
         let restored = order.replacement.cause == SnapshotCause::Restored;
         out.event_by(signer, EventKind::DataReplaced { name: name.clone(), by: signer, restored });
 
-        // A rollback names its result, so that a start can check that it has the restored files.
+        // A rollback records which snapshot it produced. Before the earlier version of the agent
+        // starts, its node can then check that it really has the restored files.
         let result = local
             .catalog
             .snapshots
             .iter()
             .rfind(|snapshot| snapshot.node == me && snapshot.cause == SnapshotCause::Restored);
         let rollback = if is_rollback { result.map(|snapshot| snapshot.change) } else { None };
-        write(name.clone(), ReplacementRecord::Done { id, rollback }, out);
+        publish_record(name.clone(), ReplacementRecord::Done { id, rollback }, out);
         return;
     }
 
-    let next = match check_right(name, me, signer, view) {
+    let next = match check_permission(name, me, signer, view) {
         Ok(()) => next_step(name, order, local, lineage, view),
         Err(error) => Err(error.to_string()),
     };
@@ -227,13 +241,13 @@ pub(super) fn advance(
             if is_rollback {
                 rollback::cancel(name, view, out);
             }
-            fail(name.clone(), Some(id), &reason, out);
+            record_failure(name.clone(), Some(id), &reason, out);
         }
     }
 }
 
-/// Returns the next step of the host; `None` while the agent stops. The error is the reason why the
-/// order fails.
+/// Returns the next step for the runner, or `Ok(None)` if the order has to wait for the agent to
+/// stop. An error means that the order has failed, and holds the reason to show to the user.
 fn next_step(
     name: &Name,
     order: &ReplacementOrder,
@@ -290,13 +304,17 @@ fn next_step(
             Err(format!("the present files are in no snapshot: {}", reason.unwrap_or_default()))
         }
         DataGate::Awaits(node) => {
-            Err(DataError::HolderAbsent { name: name.clone(), node: title(node, view) }.to_string())
+            Err(DataError::HolderAbsent { name: name.clone(), node: display_name(node, view) }
+                .to_string())
         }
     }
 }
 
-/// Returns `true` if the result would contain changes of a trial that has not passed. The result
-/// belongs to no trial, so the previous version could later start on those changes.
+/// Returns `true` if the replacement would keep changes from an update that has not passed its
+/// *trial*, the first run of the new version.
+///
+/// Such changes must be undone if the update fails. But the snapshot that a replacement produces is
+/// not marked as part of the trial, so the old version would end up running on them.
 fn keeps_untried_changes(
     name: &Name,
     replacement: &Replacement,
@@ -319,14 +337,15 @@ fn keeps_untried_changes(
     is_trial_open && source.is_some_and(|source| source.trial == Some(trial))
 }
 
-/// Returns `true` if the order would undo work that its signer did not know, as when the order has
-/// stayed on a laptop for days. The clock of the signer plays no part.
+/// Returns `true` if the order would undo work that its signer did not know about, for example
+/// because it sat on an offline laptop for days. This does not rely on the signer's clock.
 fn is_late(order: &ReplacementOrder, catalog: &Catalog, now: Wall) -> bool {
     let mut unknown = catalog.snapshots.iter().filter(|snapshot| {
         snapshot.version != order.head && snapshot.version.descends_from(&order.head)
     });
 
-    // The history of a busy agent may have dropped the first of these snapshots.
+    // A busy agent's history is thinned out, so the oldest of these snapshots may be gone. The
+    // seconds of work that the remaining versions record still reveal the delay.
     let is_busy = unknown.clone().count() > MAX_UNKNOWN_SNAPSHOTS;
     unknown.any(|snapshot| {
         let is_old = now.since(snapshot.taken) > MAX_UNKNOWN_AGE;
@@ -335,8 +354,9 @@ fn is_late(order: &ReplacementOrder, catalog: &Catalog, now: Wall) -> bool {
     })
 }
 
-/// Checks that `member` may run commands in the agent on `host`, because files can be code.
-fn check_right(
+/// Checks that `member` may run commands in the agent on `host`. Replacing files needs the same
+/// permission, because the agent may execute them.
+fn check_permission(
     name: &Name,
     host: NodeId,
     member: NodeId,
@@ -352,18 +372,18 @@ fn check_right(
 }
 
 /// Records a failure, both as an event and as the outcome of the order with this `id`.
-fn fail(name: Name, id: Option<u64>, reason: &str, out: &mut Outbox) {
+fn record_failure(name: Name, id: Option<u64>, reason: &str, out: &mut Outbox) {
     let reason = Excerpt::new(reason);
     out.event(EventKind::DataOperationFailed { name: name.clone(), reason: reason.clone() });
-    write(name, ReplacementRecord::Failed { id, reason }, out);
+    publish_record(name, ReplacementRecord::Failed { id, reason }, out);
 }
 
-fn write(name: Name, record: ReplacementRecord, out: &mut Outbox) {
+fn publish_record(name: Name, record: ReplacementRecord, out: &mut Outbox) {
     out.write_shared(SharedKey::Replacement(name), SharedValue::Replacement(Arc::new(record)));
 }
 
 /// Returns the name of a node for messages, or its short id if the name is unknown.
-fn title(node: NodeId, view: LocalView<'_>) -> String {
+fn display_name(node: NodeId, view: LocalView<'_>) -> String {
     match name_of(view.gossip, node) {
         Some(name) => name.to_owned(),
         None => node.short(),

@@ -23,8 +23,8 @@ use crate::{
 
 /// Number of nodes that store a snapshot without a descendant.
 const COPIES: usize = 2;
-/// Age at which a former standby deletes its history. It exceeds the history that the current
-/// standbys keep.
+/// Age at which a former standby deletes its old snapshots. This is longer than the current keepers
+/// retain theirs.
 const HISTORY_RETENTION: Duration = Duration::from_hours(5 * 7 * 24);
 
 /// Fitness of a node as a keeper. Fields are compared from the top, and the greater rank wins.
@@ -38,13 +38,13 @@ struct KeeperRank {
     /// Whether the node suits the agent's specification, and its system suits the data.
     is_suitable: bool,
     /// Whether the computer is known not to be portable.
-    is_fixed: bool,
+    is_stationary: bool,
     /// Placement score of the agent on the node.
     score: u32,
     node: NodeId,
 }
 
-/// Returns the present nodes that should store a snapshot: the node that took it, and those on
+/// Returns the online nodes that should store a snapshot: the node that took it, and those on
 /// which the agent would continue.
 ///
 /// Cordoned nodes, which are being drained or leave, rank last, so that their data is copied to
@@ -79,7 +79,7 @@ pub(super) fn keepers(
             is_capable: candidate.lacks(desired.spec).is_none(),
             is_pinned: desired.intent.pin == Some(candidate.node),
             is_suitable,
-            is_fixed: candidate.summary.is_some_and(|summary| !summary.portable),
+            is_stationary: candidate.summary.is_some_and(|summary| !summary.portable),
             score: placement::score(desired.name.as_str(), candidate.node, candidate.weight()),
             node: candidate.node,
         })
@@ -88,11 +88,11 @@ pub(super) fn keepers(
     eligible.into_iter().take(COPIES).map(|candidate| candidate.node).collect()
 }
 
-/// Returns the version of the closed folder of `me` if the folder is no longer needed (D4).
+/// Returns the version of this node's folder if the folder may be deleted.
 ///
 /// That is the case if a person discarded it, or if the agent runs elsewhere and another member
-/// stores the version or a descendant.
-pub(super) fn spare_folder<'c>(
+/// stores the version or a descendant (invariant D4 in `data_folders`).
+pub(super) fn deletable_folder<'c>(
     me: NodeId,
     catalog: &'c Catalog,
     lineage: &Lineage<'_>,
@@ -100,7 +100,9 @@ pub(super) fn spare_folder<'c>(
     let folder = catalog.folder.as_ref()?;
     let version = &folder.version;
 
-    // Original folders that a person has deleted never get their last snapshot.
+    // An open folder may have unsaved changes, so it has to wait for its final snapshot. The
+    // exception is a stack that works in a person's own folders, its originals: if the person has
+    // deleted them, that snapshot will never succeed.
     let may_never_close = folder.is_behind && catalog.has_originals;
     if folder.is_open() && !may_never_close {
         return None;
@@ -124,16 +126,18 @@ pub(super) fn spare_folder<'c>(
     if is_replaced && is_safe && is_intact { Some(version) } else { None }
 }
 
-/// Returns the snapshots to delete: discarded ones, the empty first one of a removed agent, and old
-/// ancestors of a head that two other members store.
+/// Returns the snapshots that this node may delete:
 ///
-/// Old ancestors are deleted only if `former_keeper_at` is set: it holds the current time on a node
-/// that is not a keeper.
+/// - snapshots that a person has discarded;
+/// - the empty first snapshot of a removed agent;
+/// - old ancestors of the head, provided that two other members store the head.
+///
+/// `expire_history_at` is the current time, or `None` on a keeper, which retains the ancestors.
 pub(super) fn obsolete_snapshots(
     me: NodeId,
     catalog: &Catalog,
     lineage: &Lineage<'_>,
-    former_keeper_at: Option<Wall>,
+    expire_history_at: Option<Wall>,
 ) -> Vec<SnapshotId> {
     let safe_head = lineage.head().filter(|head| {
         let other_copies =
@@ -150,7 +154,7 @@ pub(super) fn obsolete_snapshots(
 
         let version = &snapshot.version;
         let is_empty_leftover = version.is_empty() && !lineage.is_current(version);
-        let is_expired = match (safe_head, former_keeper_at) {
+        let is_expired = match (safe_head, expire_history_at) {
             (Some(head), Some(now)) => is_old_ancestor(snapshot, head, now),
             _ => false,
         };
@@ -162,7 +166,7 @@ pub(super) fn obsolete_snapshots(
     obsolete
 }
 
-/// Whether `snapshot` is an ancestor of `head` that has outlived the retention of the history.
+/// Whether `snapshot` is an ancestor of `head`, and older than `HISTORY_RETENTION`.
 fn is_old_ancestor(snapshot: &DataSnapshot, head: &DataSnapshot, now: Wall) -> bool {
     // Both the current time and the head's timestamp must show that the snapshot is old, so that
     // one wrong clock deletes nothing.

@@ -1,8 +1,15 @@
 //! Rules for continuing an agent without its *holder*, the node that used its data folder last.
 //!
-//! Members publish statements about the holder, ordered by term and then by round. Another node may
-//! take over once the latest statement says that the holder has released its folder, or is lost.
-//! A holder whose instance still runs refutes both with a later statement.
+//! Members publish *statements* about the holder, as `Holder` values. They are ordered by *term*,
+//! which grows with each new holder, and then by *round*. A statement gives one of four states:
+//!
+//! - `Open`: the folder may have changes that are in no snapshot.
+//! - `Closed`: a final snapshot was taken, but the holder may have started the agent again since.
+//! - `Released`: another node may continue from the final snapshot.
+//! - `Lost`: the holder has failed, and another node may continue from the given version.
+//!
+//! If the agent is in fact still running on the holder, the holder refutes `Released` and `Lost`
+//! with a later statement.
 
 use std::time::Duration;
 
@@ -16,26 +23,28 @@ use crate::{
     supervision::{DesiredState, Lineage, LocalView, summary_of},
 };
 
-/// Evidence of this node about the absent holder for which an agent waits.
+/// What this node knows about the offline holder that an agent is waiting for.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LossEvidence {
     pub(super) loss: Loss,
     /// Time for which this node has been awake and waiting.
     pub(super) waited: Duration,
-    /// `true` if this node had synchronized its records with the holder. A node that resumed a
+    /// `true` if this node had synchronized its records with the holder. A node that woke up a
     /// moment before the loss may have records that are days old.
     pub(super) is_informed: bool,
 }
 
-/// Returns the state that lets another node continue without the absent holder, if the evidence
-/// permits it (D1).
+/// Returns `Released` or `Lost` if another node may continue without the offline holder. Returns
+/// `None` if the agent has to wait, as it might start from stale data (invariant D1 in
+/// `data_folders`).
 pub(super) fn verdict(
     lineage: &Lineage<'_>,
     desired: &DesiredState<'_>,
     evidence: LossEvidence,
     view: LocalView<'_>,
 ) -> Option<HolderState> {
-    // A stack cannot continue while no present member has a copy of its original folders (D6).
+    // A stack that works in a person's own folders cannot continue unless an online member has a
+    // copy of them.
     if lineage.needs_originals() {
         return None;
     }
@@ -48,9 +57,10 @@ pub(super) fn verdict(
         return lineage.written_head().map(|head| HolderState::Lost(head.version.clone()));
     }
 
-    // A holder that is restarting has no summary for a moment, and may be a portable computer.
-    let may_travel = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();
-    if may_travel && desired.intent.pin == Some(holder.node) {
+    // An agent that is pinned to a laptop stays with it when it sleeps or is carried away. A node
+    // that is restarting publishes no summary for a moment, so it could be a laptop too.
+    let may_be_portable = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();
+    if may_be_portable && desired.intent.pin == Some(holder.node) {
         return None;
     }
 
@@ -59,8 +69,8 @@ pub(super) fn verdict(
         (Loss::Announced, HolderState::Closed(last)) => {
             return Some(HolderState::Released(last.clone()));
         }
-        // A holder that left gracefully without a last snapshot is known to have later data. An
-        // unseen loss proves nothing.
+        // A holder that announced its leave without a final snapshot has later data than any copy.
+        // And if this node did not see the holder fail, the holder may well still be running.
         (Loss::Announced | Loss::Unseen, _) => return None,
         (Loss::Seen { silent_for }, _) if silent_for < takeover_wait(folder) => return None,
         (Loss::Seen { .. }, HolderState::Closed(last) | HolderState::Released(last)) => last,
@@ -80,26 +90,25 @@ pub(super) fn verdict(
     lineage.latest_from(min_version).map(HolderState::Lost)
 }
 
-/// Returns the time from the last message of a holder until its takeover.
+/// Returns how long a holder must be silent before another node takes over.
 pub(super) fn takeover_wait(folder: &DataFolder) -> Duration {
     Duration::from_secs(folder.takeover_after_s)
 }
 
 /// Returns a copy of `holder` with the new `state`, in a later round if that is needed to supersede
 /// `holder`.
-pub(super) fn restate(holder: &Holder, state: HolderState) -> Holder {
-    let mut restated = Holder { state, ..holder.clone() };
-    if !restated.supersedes(holder) {
-        restated.round += 1;
+pub(super) fn with_state(holder: &Holder, state: HolderState) -> Holder {
+    let mut updated = Holder { state, ..holder.clone() };
+    if !updated.supersedes(holder) {
+        updated.round += 1;
     }
-    restated
+    updated
 }
 
-/// Returns the statement by which the running holder `me` refutes `latest`, a later statement in
-/// its own term.
+/// Returns a statement that makes `me` the holder again, or `None` if there is nothing to correct.
 ///
-/// `latest` either declares the holder lost or released, or names a node that took over
-/// concurrently.
+/// The agent is running on `me`, but `latest` may say otherwise: it may declare this node lost or
+/// released, or name another node that took over in the same term.
 pub(super) fn refutation(
     me: NodeId,
     folder: &FolderState,
@@ -119,7 +128,8 @@ pub(super) fn refutation(
         return Some(Holder { round: latest.round + 1, ..own_holder.clone() });
     }
 
-    // If both instances run on present nodes, the name registry stops one of them first.
+    // If the other node is online and runs the agent too, wait for the name registry to stop one of
+    // the two instances.
     if is_open && membership.is_present(latest.node) {
         return None;
     }

@@ -7,8 +7,11 @@ use std::sync::Arc;
 
 use covey_types::event::EventRecord;
 
+/// Consecutive events, which make up one batch or one message.
+type Events = Vec<Arc<EventRecord>>;
+
 /// Removes an incomplete batch at the end.
-pub(super) fn complete_batches(mut events: Vec<Arc<EventRecord>>) -> Vec<Arc<EventRecord>> {
+pub(super) fn complete_batches(mut events: Events) -> Events {
     let end = events.iter().rposition(|event| event.ends_batch()).map_or(0, |last| last + 1);
     events.truncate(end);
     events
@@ -17,12 +20,12 @@ pub(super) fn complete_batches(mut events: Vec<Arc<EventRecord>>) -> Vec<Arc<Eve
 /// Splits events into messages of at most `max_count` events and `max_bytes`. A batch that exceeds
 /// these limits gets a message of its own.
 pub(super) fn split_into_messages(
-    events: Vec<Arc<EventRecord>>,
+    events: Events,
     max_count: usize,
     max_bytes: usize,
-) -> Vec<Vec<Arc<EventRecord>>> {
-    let mut messages: Vec<Vec<_>> = Vec::new();
-    let mut current: Vec<Arc<EventRecord>> = Vec::new();
+) -> Vec<Events> {
+    let mut messages = Vec::new();
+    let mut current = Events::new();
     let mut current_bytes = 0;
 
     for batch in batches(events) {
@@ -44,13 +47,13 @@ pub(super) fn split_into_messages(
     messages
 }
 
-/// Returns the approximate size in a message, in bytes.
+/// Returns the approximate number of bytes that the events take in a message.
 pub(super) fn weight(events: &[Arc<EventRecord>]) -> usize {
     events.iter().map(|event| event.weight()).sum()
 }
 
 /// Groups events into their batches, of which the last may be incomplete.
-fn batches(events: Vec<Arc<EventRecord>>) -> Vec<Vec<Arc<EventRecord>>> {
+fn batches(events: Events) -> Vec<Events> {
     let mut batches = Vec::new();
     let mut batch = Vec::new();
 

@@ -26,15 +26,15 @@ pub(super) struct PendingLoad {
     origin: NodeId,
 }
 
-/// First event that this node lacks before the events that it has received.
+/// First event of a gap that keeps received events from being stored.
 struct MissingEvent {
     origin: NodeId,
     seq: u64,
 }
 
 impl EventStore {
-    /// Maximum number of events in one message, and of one disk read: the maximum size of a batch,
-    /// since batches are never split.
+    /// Maximum number of events in one message or disk read. Events that were reported together (a
+    /// *batch*) are never split, so this has to fit the largest batch.
     const CHUNK_SIZE: usize = 1_000;
     /// Maximum number of events pushed by gossip, which signs and forwards each message several
     /// times; more events are only announced.
@@ -61,7 +61,7 @@ impl EventStore {
 
     /// Handles the announcement that `from` has its own events up to `last` on disk.
     pub fn on_head(&mut self, now: Now, from: NodeId, last: u64, out: &mut Outbox) {
-        let next = self.next(from);
+        let next = self.next_seq(from);
         if from != self.me && next <= last {
             self.request_events(now, from, from, next, out);
         }
@@ -74,15 +74,15 @@ impl EventStore {
             return;
         }
 
-        let next_before = self.next(origin);
+        let next_before = self.next_seq(origin);
         // A gap needs no handling here: the missing events are requested below.
         let _ = self.append_contiguous(now, events, out);
-        if self.next(origin) < peer_range.first {
+        if self.next_seq(origin) < peer_range.first {
             self.on_gap(now, origin, peer_range, out);
         }
 
         // Without progress, another request would only bring the same chunk again.
-        let next = self.next(origin);
+        let next = self.next_seq(origin);
         if next <= next_before {
             return;
         }
@@ -104,7 +104,7 @@ impl EventStore {
         out: &mut Outbox,
     ) -> Result<(), MissingEvent> {
         for event in batch::complete_batches(events) {
-            let next = self.next(event.origin);
+            let next = self.next_seq(event.origin);
             let is_duplicate = event.seq < next;
             let has_foreign_stamp = event.stamp.node != event.origin;
             if !self.accepts(event.origin) || is_duplicate || has_foreign_stamp {
@@ -129,8 +129,8 @@ impl EventStore {
             self.store(event, out);
         }
 
-        // The new events may have closed a gap for which events of the cluster state wait.
-        self.store_contiguous(now, out);
+        // Events derived from the Raft log may have been waiting for the ones just stored.
+        self.store_pending_log_events(now, out);
         Ok(())
     }
 
@@ -147,7 +147,7 @@ impl EventStore {
     }
 
     /// Returns the number of the next event of `origin`.
-    pub(super) fn next(&self, origin: NodeId) -> u64 {
+    pub(super) fn next_seq(&self, origin: NodeId) -> u64 {
         self.ranges.get(&origin).copied().unwrap_or_default().next()
     }
 
@@ -180,8 +180,10 @@ impl EventStore {
         send_event_batch(requester, origin, range, events, out);
     }
 
-    /// Returns the events of `origin` from number `first` on, if they are in memory and on this
-    /// disk: a member that lags usually lacks only the latest.
+    /// Returns the events of `origin` from number `first` on, if they are still in memory. This
+    /// usually saves a disk read, because a lagging member lacks only the latest events.
+    ///
+    /// Events that have not reached this node's disk yet are left out.
     fn cached_events(&self, origin: NodeId, first: u64) -> Option<Vec<Arc<EventRecord>>> {
         let durable = self.copies.durable(origin);
         let mut events = Vec::new();
@@ -208,10 +210,10 @@ impl EventStore {
 
     /// Returns a position in `recent` at or before event `first` of `origin`.
     ///
-    /// All later events of the origin lie behind that event, which bounds its position. The search
-    /// runs backwards from that bound.
+    /// If the origin has `n` events from `first` on, event `first` must be at least `n` places from
+    /// the end. The search starts there and runs backwards.
     fn position_of(&self, origin: NodeId, first: u64) -> usize {
-        let later_count = self.next(origin).saturating_sub(first);
+        let later_count = self.next_seq(origin).saturating_sub(first);
         let upper_bound =
             self.recent.len().saturating_sub(usize::try_from(later_count).unwrap_or(usize::MAX));
 
@@ -229,14 +231,15 @@ impl EventStore {
                 self.detect_lost_events(now, range.last, out);
             }
 
-            let next = self.next(origin);
+            let next = self.next_seq(origin);
             if next > range.last || !self.accepts(origin) {
                 continue;
             }
 
-            // If the disk went back in time, its events may end within a batch of the member. The
-            // fetch then never advances, so a digest alone must not prolong the recovery.
-            if origin == self.me && !self.has_gone_back {
+            // The member has more of this node's own events, so the recovery should wait for them.
+            // But after a restore from an old image, the local events may end in the middle of one
+            // of the member's batches. The fetch then never advances, and waiting would never end.
+            if origin == self.me && !self.is_disk_rolled_back {
                 self.extend_recovery(now);
             }
             self.request_events(now, from, origin, next, out);
@@ -275,7 +278,7 @@ impl EventStore {
             self.push(out);
         }
 
-        self.store_contiguous(now, out);
+        self.store_pending_log_events(now, out);
     }
 
     /// Publishes the events of this node that have reached the disk since the last push.

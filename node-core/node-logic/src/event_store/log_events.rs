@@ -19,8 +19,8 @@ use crate::{
 };
 
 impl EventStore {
-    /// Maximum number of events that wait for missing predecessors. It exceeds the length of the
-    /// change log.
+    /// Maximum number of events that wait for earlier ones to arrive. It exceeds the length of the
+    /// cluster state's change log.
     const MAX_AHEAD: usize = 4_096;
 
     /// Adds events derived from the Raft log; events already received from other members are
@@ -30,14 +30,14 @@ impl EventStore {
         let excess = self.pending_log_events.len().saturating_sub(Self::MAX_AHEAD);
         self.pending_log_events.drain(..excess);
 
-        self.store_contiguous(now, out);
+        self.store_pending_log_events(now, out);
     }
 
     /// Stores the waiting events up to the first gap. Other members get `GAP_TIMEOUT` to deliver
     /// the missing events; after that, the gap is skipped.
-    pub(super) fn store_contiguous(&mut self, now: Now, out: &mut Outbox) {
+    pub(super) fn store_pending_log_events(&mut self, now: Now, out: &mut Outbox) {
         while let Some(event) = self.pending_log_events.pop_front() {
-            let next = self.next(event.origin);
+            let next = self.next_seq(event.origin);
             if event.seq < next {
                 continue;
             }
@@ -63,7 +63,7 @@ impl EventStore {
         now.at.since(since) >= Self::GAP_TIMEOUT
     }
 
-    /// Abandons the missing events before number `first`.
+    /// Gives up on the missing events: the origin's range becomes empty, and restarts at `first`.
     pub(super) fn skip_to(&mut self, origin: NodeId, first: u64, out: &mut Outbox) {
         self.ranges.insert(origin, SeqRange { first, last: first.saturating_sub(1) });
         out.record(StoreRecord::EventsFrom { origin, first });

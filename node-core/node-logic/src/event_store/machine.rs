@@ -2,8 +2,7 @@
 //!
 //! The node appends its events here, and calls `finish_step` after each *step*, the handling of one
 //! input. An event gets the next number of its *origin*, the node that created it, is written to
-//! disk at the end of the step, and is pushed to the members once that write has completed. Labels
-//! such as E2 refer to the invariants in the parent module.
+//! disk at the end of the step, and is pushed to the members once that write has completed.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -41,7 +40,7 @@ pub struct EventStore {
     /// Approximate size of the latest events in bytes.
     recent_weight: usize,
     /// Events of the current step. Like those in `unsynced`, they are published only once they are
-    /// on disk: a number seen by another node must not be assigned again after a crash (E2).
+    /// on disk. Otherwise a crash could make this node reuse a number that others have seen.
     pub(super) step_events: Vec<Arc<EventRecord>>,
     /// Events of pending disk writes.
     unsynced: BTreeMap<Ticket, Vec<Arc<EventRecord>>>,
@@ -54,13 +53,14 @@ pub struct EventStore {
     pub(super) requested: BTreeMap<NodeId, Instant>,
     /// For each origin, the time since which members have reported its next event as dropped.
     pub(super) gaps: BTreeMap<NodeId, Instant>,
-    /// Events derived from the cluster state that wait for missing predecessors.
+    /// Events derived from the Raft log that wait for earlier events to arrive.
     pub(super) pending_log_events: VecDeque<Arc<EventRecord>>,
-    /// First event number of this node since the loss of its disk.
+    /// Number at which this node continued its own events after losing its disk; otherwise 1.
     pub(super) first_own_seq: u64,
+    /// Set while this node fetches its own lost events back from the members.
     pub(super) recovery: Option<EventRecovery>,
     /// `true` once a member has reported events of this node that the disk has lost.
-    pub(super) has_gone_back: bool,
+    pub(super) is_disk_rolled_back: bool,
     pub(super) copies: EventCopies,
     pub(super) aggregator: Aggregator,
     /// Schedule of the retention, which drops old events.
@@ -110,7 +110,7 @@ impl EventStore {
             pending_log_events: VecDeque::new(),
             first_own_seq: 1,
             recovery: None,
-            has_gone_back: false,
+            is_disk_rolled_back: false,
             copies: EventCopies::new(durable),
             aggregator: Aggregator::default(),
             schedule,
@@ -153,7 +153,7 @@ impl EventStore {
             .is_some_and(|at| now.at.since(*at) < Self::CLOCK_WARNING_DURATION)
     }
 
-    /// Compares the date of a remote event with the local clock.
+    /// Raises a warning if another node's event is dated far ahead of the local clock.
     pub(super) fn check_date(&mut self, now: Now, event: &EventRecord, out: &mut Outbox) {
         let node = event.origin;
         if event.payload.is_cluster_change() || !now.wall.is_far_behind(event.stamp.wall) {
@@ -173,7 +173,8 @@ impl EventStore {
         self.schedule.retention
     }
 
-    /// Appends an event of this node. A repeated automatic event is deferred, and counted.
+    /// Appends an event of this node. `actor` is the node whose user caused it, or `None` for an
+    /// automatic event. Repetitions of an automatic event are deferred and counted.
     pub fn append(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
         if let Some(subject) = kind.subject() {
             if actor.is_none()
@@ -194,8 +195,10 @@ impl EventStore {
 
     /// Records the deferred repetitions.
     pub fn record_waiting(&mut self, now: Now, out: &mut Outbox) {
+        // Only automatic events are deferred, and they have no actor.
+        let actor = None;
         for kind in self.aggregator.take(now.at) {
-            self.record(now, None, kind, out);
+            self.record(now, actor, kind, out);
         }
     }
 
@@ -224,8 +227,10 @@ impl EventStore {
         self.store(event, out);
     }
 
-    /// Appends the events of a user or a program: all, or none. If `class` requires a second
-    /// replica, the request `ticket` is answered once the replica exists.
+    /// Appends the events of a user or a program, either all of them or none.
+    ///
+    /// Returns the receipt, or `Ok(None)` if `class` requires a second replica. In that case the
+    /// request `ticket` is answered later, once the replica exists.
     ///
     /// # Errors
     ///
@@ -248,7 +253,7 @@ impl EventStore {
             }
         }
 
-        let first = self.next(self.me);
+        let first = self.next_seq(self.me);
         let count = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
             let batch = if count > 1 { Some(BatchPlace { index, size: count }) } else { None };
@@ -351,8 +356,8 @@ impl EventStore {
         self.schedule.on_run_finished(now, has_more);
     }
 
-    /// Ends a step: sends and answers due acknowledgements, and drops expired events. `context`
-    /// returns the reachability of other members.
+    /// Ends a step: sends acknowledgements, answers clients that wait for a replica, and drops
+    /// expired events. `context` tells whether other members are up, and is called only if needed.
     pub fn finish_step(&mut self, now: Now, context: impl Fn() -> StoreContext, out: &mut Outbox) {
         if self.is_recovering() {
             self.end_recovery_if_due(now, context() == StoreContext::Single, out);
@@ -361,7 +366,8 @@ impl EventStore {
         self.copies.finish_step(now, self.me, || context() == StoreContext::PeerUp, out);
 
         if self.schedule.next_timeout().is_some_and(|at| at <= now.at) {
-            // Own events are dropped only once a second member has them, if there is one (E4).
+            // Retention must not drop this node's events before another member has a copy, unless
+            // there is no other member (invariant E4 in `event_store`).
             let is_only_member = context() == StoreContext::Single;
             let own_limit = if is_only_member {
                 self.copies.durable(self.me)
@@ -393,7 +399,7 @@ impl EventStore {
         out.record(StoreRecord::Event(Arc::clone(&event)));
         self.recent_weight += event.weight();
 
-        // Evicts before the push, because exceeding the capacity would double the allocation.
+        // Make room first, because growing the deque beyond its capacity would double its memory.
         while let Some(oldest) = self.recent.front()
             && self.is_evictable(oldest, &event)
         {

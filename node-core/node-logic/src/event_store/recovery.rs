@@ -1,4 +1,4 @@
-//! Recovery of this node's events after its disk was lost or went back in time.
+//! Recovery of this node's events after its disk was lost, or restored from an older image.
 //!
 //! Other members may still hold events that this node has forgotten. The node fetches them first,
 //! and buffers its new events meanwhile, so that its numbers have neither gaps nor repetitions.
@@ -40,7 +40,8 @@ impl EventStore {
     const QUIET_PERIOD: Duration = Duration::from_secs(3);
     /// Maximum number of events that are buffered during the recovery; they take some megabytes.
     const MAX_BUFFERED: usize = 10_000;
-    /// Limit of the numbers that a member may report, so that later numbers cannot overflow.
+    /// Reported event numbers from here on are ignored, because continuing after them could
+    /// overflow.
     const MAX_REPORTED_SEQ: u64 = 1 << 62;
 
     /// Numbers new events from `from` on; if earlier events may exist that this disk lacks, they
@@ -53,7 +54,7 @@ impl EventStore {
 
     fn begin_recovery(&mut self, now: Now, from: u64) {
         self.first_own_seq = from;
-        if self.next(self.me) < from {
+        if self.next_seq(self.me) < from {
             let until = now.at + Self::FIRST_RECOVERY_TIMEOUT;
             self.recovery = Some(EventRecovery { until, buffered: Vec::new() });
         }
@@ -94,17 +95,18 @@ impl EventStore {
     /// published only once they are on disk, so a missing event shows that the disk lost its latest
     /// data, as in a restore from an image. The missing events are then fetched.
     pub(super) fn detect_lost_events(&mut self, now: Now, last: u64, out: &mut Outbox) {
-        let is_missing_here = last >= self.next(self.me);
+        let is_missing_here = last >= self.next_seq(self.me);
         let is_plausible = last < Self::MAX_REPORTED_SEQ;
 
         if is_missing_here && is_plausible && !self.is_recovering() {
-            self.has_gone_back = true;
+            self.is_disk_rolled_back = true;
             self.begin_recovery(now, last + 1);
             out.effect(Effect::OwnEventsLost { last });
         }
     }
 
-    /// Returns `true` if events of `origin` are accepted from other members.
+    /// Returns `true` if events of `origin` are accepted from other members. This node takes its
+    /// own events back only during a recovery.
     pub(super) fn accepts(&self, origin: NodeId) -> bool {
         origin != self.me || self.recovery.is_some()
     }
@@ -124,7 +126,7 @@ impl EventStore {
     fn complete_recovery(&mut self, now: Now, out: &mut Outbox) {
         let Some(EventRecovery { buffered, .. }) = self.recovery.take() else { return };
 
-        let next = self.next(self.me);
+        let next = self.next_seq(self.me);
         if next < self.first_own_seq {
             let loss_event = EventKind::EventsLost { from: next, to: self.first_own_seq - 1 };
             self.skip_lost_events(self.me, self.first_own_seq, out);
@@ -134,7 +136,8 @@ impl EventStore {
                 Some(first) => first.stamp,
                 None => out.event_stamp(now),
             };
-            self.append_numbered(stamp, None, loss_event, out);
+            let actor = None;
+            self.append_numbered(stamp, actor, loss_event, out);
         }
 
         for BufferedEvent { stamp, actor, kind } in buffered {
@@ -142,7 +145,8 @@ impl EventStore {
         }
     }
 
-    /// Skips to event `seq` of `origin`: missing events before it are lost.
+    /// Makes `seq` the next expected event of `origin`, because the ones in between are lost.
+    /// Events that are already stored stay in the range.
     pub(super) fn skip_lost_events(&mut self, origin: NodeId, seq: u64, out: &mut Outbox) {
         let range = self.ranges.get(&origin).copied().unwrap_or_default();
         if range.count() == 0 {

@@ -4,6 +4,9 @@
 //! steps: one hash of all data, then an *outline* with a hash per group of nodes and per bucket of
 //! shared values, and finally a *digest* with the exact versions in the groups that differ. The
 //! documentation of `SyncMessage` shows the order of the messages.
+//!
+//! A *shard* holds one kind of records of one node, its *origin*, during one run of that node, its
+//! *incarnation*. Changes to a shard are numbered, and the last number is its version.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -79,6 +82,7 @@ impl GossipState {
                 self.on_offer(now, from, session, hash, events, out);
             }
             SyncMessage::Equal => {
+                // `Equal` carries no session number, so it is taken to answer the latest offer.
                 self.sessions.on_answer(now, None);
                 self.sessions.finish_equal(from);
                 self.sessions.set_equal(from, true);
@@ -93,12 +97,12 @@ impl GossipState {
             SyncMessage::Differ { session, outline } => {
                 self.sessions.on_answer(now, Some(session));
                 self.sessions.set_equal(from, false);
-                if self.is_current(now, from, session, out) {
+                if self.continue_or_postpone(now, from, session, out) {
                     self.on_outline(from, session, &outline, events, out);
                 }
             }
             SyncMessage::Compare { session, digest } => {
-                if self.is_current(now, from, session, out) {
+                if self.continue_or_postpone(now, from, session, out) {
                     self.send_missing(from, &digest, out);
                     let own_digest = self.digest_of(digest.groups, events);
                     send(from, SyncMessage::Lack(own_digest), out);
@@ -120,19 +124,20 @@ impl GossipState {
             SyncMessage::Buckets(peer_buckets) => self.on_buckets(from, &peer_buckets, out),
             SyncMessage::WantShared(keys) => self.send_shared(from, &keys, out),
             SyncMessage::WantShard { origin, incarnation, kind, from: version } => {
-                if let Some(replica) = self.holdings.get(&origin)
+                if let Some(replica) = self.replicas.get(&origin)
                     && replica.incarnation() >= incarnation
                 {
-                    // The peer's version means nothing in a later incarnation.
+                    // Versions start over when the origin restarts. If it has, send everything.
                     let start = if replica.incarnation() == incarnation { version } else { 0 };
                     send_shard(from, replica.shard(kind), start, out);
                 }
             }
             SyncMessage::WantWhole { origin, kind } => {
-                if let Some(replica) = self.holdings.get(&origin) {
+                if let Some(replica) = self.replicas.get(&origin) {
                     send_delta(from, replica.shard(kind).full_copy(), out);
                 }
             }
+            // The caller passes these to `on_delta` or to the event store.
             SyncMessage::Changes(_) | SyncMessage::WantEvents { .. } | SyncMessage::Events(_) => {}
         }
 
@@ -188,7 +193,13 @@ impl GossipState {
 
     /// Returns `true` if the session is active on this node too. If this node is busy with another
     /// peer, postpones the session instead.
-    fn is_current(&mut self, now: Now, peer: NodeId, session: u64, out: &mut Outbox) -> bool {
+    fn continue_or_postpone(
+        &mut self,
+        now: Now,
+        peer: NodeId,
+        session: u64,
+        out: &mut Outbox,
+    ) -> bool {
         match self.sessions.state(now, peer, session) {
             SyncState::Current => true,
             SyncState::Busy => {
@@ -216,7 +227,7 @@ impl GossipState {
             let replicas = peer_digest
                 .groups
                 .iter()
-                .flat_map(|group| self.holdings.range(nodes_of_group(*group)));
+                .flat_map(|group| self.replicas.range(nodes_of_group(*group)));
 
             for (&origin, replica) in replicas {
                 let shard = replica.shard(kind);
@@ -229,6 +240,7 @@ impl GossipState {
                     _ => None,
                 };
                 let Some(peer_shard) = peer_shard else {
+                    // The peer has nothing from this incarnation, so it needs every change.
                     send_shard(to, shard, 0, out);
                     continue;
                 };
@@ -315,7 +327,7 @@ impl GossipState {
 
         let mut events_hash = 0;
         for (origin, range) in events {
-            events_hash ^= event_mark(*origin, *range);
+            events_hash ^= event_fingerprint(*origin, *range);
         }
 
         mix([self.records_hash, shared_hash, events_hash])
@@ -324,15 +336,16 @@ impl GossipState {
     /// Returns a hash for each group of nodes and each bucket of shared values. A group consists of
     /// the nodes whose ids have the same first byte.
     fn outline(&self, events: &SeqRanges) -> StateOutline {
-        let record_marks = self.holdings.iter().map(|(origin, replica)| (*origin, replica.mark()));
-        let event_marks =
-            events.iter().map(|(origin, range)| (*origin, event_mark(*origin, *range)));
+        let record_fingerprints =
+            self.replicas.iter().map(|(origin, replica)| (*origin, replica.fingerprint()));
+        let event_fingerprints =
+            events.iter().map(|(origin, range)| (*origin, event_fingerprint(*origin, *range)));
 
         let mut groups: BTreeMap<u8, u64> = BTreeMap::new();
-        for (origin, mark) in record_marks.chain(event_marks) {
+        for (origin, fingerprint) in record_fingerprints.chain(event_fingerprints) {
             // An empty replica has the hash 0, and must look the same as a missing replica.
-            if mark > 0 {
-                *groups.entry(group_of(origin)).or_default() ^= mark;
+            if fingerprint > 0 {
+                *groups.entry(group_of(origin)).or_default() ^= fingerprint;
             }
         }
 
@@ -344,7 +357,7 @@ impl GossipState {
         let mut digest = Digest { groups, ..Digest::default() };
 
         for &group in &digest.groups {
-            let replicas = self.holdings.range(nodes_of_group(group));
+            let replicas = self.replicas.range(nodes_of_group(group));
             digest.nodes.extend(replicas.filter_map(|(_, replica)| replica.digest()));
 
             let event_ranges = events.range(nodes_of_group(group));
@@ -372,7 +385,7 @@ fn nodes_of_group(group: u8) -> RangeInclusive<NodeId> {
 
 /// Returns the hash of an origin's events. Only the end of the range counts, because each node has
 /// its own retention.
-fn event_mark(origin: NodeId, range: SeqRange) -> u64 {
+fn event_fingerprint(origin: NodeId, range: SeqRange) -> u64 {
     // The hash of node records mixes more words than this, so the two kinds of hashes differ.
     mix(words(&origin.0).chain([range.last]))
 }

@@ -40,6 +40,7 @@ impl GossipState {
                 }
             }
             GossipDelta::SharedHints(hints) => {
+                // Large values are only announced, and have to be fetched.
                 let missing_keys: Vec<SharedKey> = hints
                     .into_iter()
                     .filter(|(key, stamp)| self.shared.is_newer(key, *stamp))
@@ -54,6 +55,7 @@ impl GossipState {
 
     /// Merges a write whose signer and role the caller has verified.
     pub(crate) fn merge_verified(&mut self, now: Now, write: SharedWrite, out: &mut Outbox) {
+        // `observe` advances this node's clock, and rejects an implausible stamp.
         if out.observe(now, write.stamp) && self.shared.merge_write(write.clone()) {
             out.internal_event(InternalEvent::SharedChanged(write.key.clone()));
             out.record(StoreRecord::Shared(write));
@@ -72,8 +74,8 @@ impl GossipState {
             }
         }
 
-        match self.holdings.get(&origin) {
-            // An incarnation never gives way to an older one (R2).
+        match self.replicas.get(&origin) {
+            // The delta is from an earlier run (incarnation) of a node that has restarted since.
             Some(replica) if replica.incarnation() > incarnation => return,
             Some(replica) if replica.incarnation() == incarnation => {
                 let version = replica.shard(kind).version();
@@ -95,13 +97,13 @@ impl GossipState {
             _ => {
                 self.drop_records(origin, out);
                 let new_replica = NodeCopy::new(origin, incarnation);
-                self.records_hash ^= new_replica.mark();
-                self.holdings.insert(origin, new_replica);
+                self.records_hash ^= new_replica.fingerprint();
+                self.replicas.insert(origin, new_replica);
             }
         }
 
         self.requested.remove(&(origin, kind));
-        let changed_keys = self.change(origin, |node_copy| {
+        let changed_keys = self.update_replica(origin, |node_copy| {
             let shard = node_copy.shard_mut(kind);
             if is_whole { shard.replace(to, changes) } else { shard.extend(to, changes) }
         });
@@ -149,7 +151,8 @@ fn is_well_formed(delta: &ShardDelta) -> bool {
     are_keys_valid && delta.to >= delta.from
 }
 
-/// Advances this node's clock and epochs past the values in a record of `origin`.
+/// Advances this node's hybrid clock past the timestamps and instance numbers (epochs) in a record,
+/// so that those which this node creates from now on are ordered after them.
 fn observe_record(now: Now, origin: NodeId, record: &NodeRecord, out: &mut Outbox) {
     match record {
         NodeRecord::Claim(claim) => {

@@ -2,8 +2,10 @@
 //!
 //! The other services read all replicated data from `GossipState`. It holds the *records* that each
 //! node publishes about itself during one run, its *incarnation*, and the *shared values*, which
-//! any member may write and of which the write with the latest hybrid-clock *stamp* wins. See
-//! `shared` for hidden and void writes.
+//! any member may write. Among the writes of a value, the latest hybrid-clock *stamp* wins.
+//!
+//! Revoking a member can make its writes *void* after the fact, and the values that they replaced
+//! must then come back. Replaced and void writes are therefore kept as *hidden* writes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -35,7 +37,7 @@ use crate::{
 pub struct GossipState {
     pub(super) me: NodeId,
     /// Replica of the records of each node, including this one.
-    pub(super) holdings: BTreeMap<NodeId, NodeCopy>,
+    pub(super) replicas: BTreeMap<NodeId, NodeCopy>,
     /// XOR of the hashes of all node records.
     pub(super) records_hash: u64,
     pub(super) shared: SharedValues,
@@ -54,8 +56,10 @@ pub struct GossipState {
 }
 
 impl GossipState {
-    /// Time for which a write is kept after a different writer replaced it. It is needed only if an
-    /// admin removes that writer without having seen either write, so this covers a long absence.
+    /// How long a write is kept after another member has overwritten it.
+    ///
+    /// The old write is needed again only if an admin who has seen neither write removes that
+    /// member. The lifetime therefore has to cover an admin who was offline for a long time.
     const REPLACED_LIFETIME: Duration = Duration::from_hours(30 * 24);
     const EXPIRY_INTERVAL: Duration = Duration::from_hours(1);
 
@@ -65,8 +69,8 @@ impl GossipState {
         let own_replica = NodeCopy::new(me, incarnation);
         Self {
             me,
-            records_hash: own_replica.mark(),
-            holdings: BTreeMap::from([(me, own_replica)]),
+            records_hash: own_replica.fingerprint(),
+            replicas: BTreeMap::from([(me, own_replica)]),
             shared: SharedValues::restore(shared),
             pushed: BTreeMap::new(),
             unpushed: BTreeSet::new(),
@@ -81,7 +85,7 @@ impl GossipState {
     /// Returns a record of `origin`, live or not.
     #[must_use]
     pub fn record_of(&self, origin: NodeId, key: &NodeRecordKey) -> Option<&NodeRecord> {
-        self.holdings.get(&origin)?.get(key)
+        self.replicas.get(&origin)?.get(key)
     }
 
     /// Iterates over all records of `origin`.
@@ -89,7 +93,7 @@ impl GossipState {
         &self,
         origin: NodeId,
     ) -> impl Iterator<Item = (&NodeRecordKey, &NodeRecord)> {
-        self.holdings.get(&origin).into_iter().flat_map(NodeCopy::iter)
+        self.replicas.get(&origin).into_iter().flat_map(NodeCopy::iter)
     }
 
     /// Iterates over the agents that `origin` hosts, with their status.
@@ -109,13 +113,13 @@ impl GossipState {
     /// Returns the incarnation of the records of `origin`.
     #[must_use]
     pub fn incarnation(&self, origin: NodeId) -> Option<Incarnation> {
-        self.holdings.get(&origin).map(NodeCopy::incarnation)
+        self.replicas.get(&origin).map(NodeCopy::incarnation)
     }
 
     /// Returns the version of the agent records of `origin`.
     #[must_use]
     pub fn agent_records_version(&self, origin: NodeId) -> Option<RecordVersion> {
-        let replica = self.holdings.get(&origin)?;
+        let replica = self.replicas.get(&origin)?;
         let version = replica.shard(RecordKind::Agents).version();
         Some(RecordVersion { incarnation: replica.incarnation(), version })
     }
@@ -132,7 +136,7 @@ impl GossipState {
         self.digest_of((0..=u8::MAX).collect(), events)
     }
 
-    /// Writes a record of this node.
+    /// Writes a record of this node; `None` removes it.
     pub fn write_record(
         &mut self,
         now: Now,
@@ -140,7 +144,7 @@ impl GossipState {
         value: Option<NodeRecord>,
         out: &mut Outbox,
     ) {
-        let has_changed = self.change(self.me, |own_replica| {
+        let has_changed = self.update_replica(self.me, |own_replica| {
             own_replica.shard_mut(key.kind()).write(key.clone(), value)
         });
 
@@ -197,11 +201,12 @@ impl GossipState {
         true
     }
 
-    /// Makes the latest valid write current, for each key that `select` picks, and returns the
-    /// values that have become void.
+    /// Checks the writes of the keys that `select` picks again, and makes the latest valid write of
+    /// each key current. Returns the values that have become void.
     ///
-    /// Void writes stay on disk and count again under a limit that keeps them. Void limits are
-    /// deleted, because two of them could void each other in turns.
+    /// Void writes stay on disk, because a later revocation may list them as valid again. Void
+    /// *limits* (revocations and departures) are deleted instead, because two of them could
+    /// otherwise take turns voiding each other.
     pub(crate) fn review_shared(
         &mut self,
         select: fn(&SharedKey) -> bool,
@@ -216,13 +221,12 @@ impl GossipState {
             out.internal_event(InternalEvent::SharedChanged(key));
         }
 
-        // A hidden write that is later than the current write is void.
+        // A hidden write that is later than the current one can only be hidden because it is void.
         self.forget_hidden(|key, stamp, current| key.is_limit() && Some(stamp) > current, out);
         void_values
     }
 
-    /// Deletes, also from the disk, the hidden writes that `select` picks by key, stamp, and stamp
-    /// of the current write.
+    /// Deletes hidden writes from memory and disk if `select(key, stamp, current_stamp)` is `true`.
     fn forget_hidden(
         &mut self,
         select: impl Fn(&SharedKey, Stamp, Option<Stamp>) -> bool,
@@ -234,17 +238,17 @@ impl GossipState {
     }
 
     /// Changes the records of `origin`, if there are any, and updates the hash.
-    pub(super) fn change<T>(
+    pub(super) fn update_replica<T>(
         &mut self,
         origin: NodeId,
         change: impl FnOnce(&mut NodeCopy) -> T,
     ) -> Option<T> {
-        let replica = self.holdings.get_mut(&origin)?;
-        let old_mark = replica.mark();
+        let replica = self.replicas.get_mut(&origin)?;
+        let old_fingerprint = replica.fingerprint();
         let result = change(replica);
 
         // XOR takes the old hash of the replica out, and puts the new hash in.
-        self.records_hash ^= old_mark ^ replica.mark();
+        self.records_hash ^= old_fingerprint ^ replica.fingerprint();
         Some(result)
     }
 
@@ -307,8 +311,8 @@ impl GossipState {
         self.drop_records(node, out);
     }
 
-    /// Drops the records of earlier incarnations of `node`, even before any record of `incarnation`
-    /// arrives, and rejects them from peers that still hold them.
+    /// Handles the news that `node` has restarted as `incarnation`. Its old records are dropped at
+    /// once, and are rejected from now on if a peer that still holds them sends them again.
     pub fn fence_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
         let is_outdated = self.incarnation(node).is_some_and(|stored| stored < incarnation);
         if !is_outdated || node == self.me {
@@ -318,15 +322,15 @@ impl GossipState {
         // An empty replica has the hash 0, so it does not affect comparisons, but it blocks the
         // records of earlier incarnations.
         self.drop_records(node, out);
-        self.holdings.insert(node, NodeCopy::new(node, incarnation));
+        self.replicas.insert(node, NodeCopy::new(node, incarnation));
     }
 
     /// Drops the records of `node`.
     pub(super) fn drop_records(&mut self, node: NodeId, out: &mut Outbox) {
         self.requested.retain(|(origin, _), _| *origin != node);
 
-        if let Some(replica) = self.holdings.remove(&node) {
-            self.records_hash ^= replica.mark();
+        if let Some(replica) = self.replicas.remove(&node) {
+            self.records_hash ^= replica.fingerprint();
             for (key, _) in replica.iter() {
                 out.internal_event(InternalEvent::RecordChanged(node, key.clone()));
             }
@@ -335,7 +339,7 @@ impl GossipState {
 
     /// Drops all data except this node's own shards, because the node joins another cluster.
     pub fn reset_for_new_cluster(&mut self, out: &mut Outbox) {
-        let nodes: Vec<NodeId> = self.holdings.keys().copied().collect();
+        let nodes: Vec<NodeId> = self.replicas.keys().copied().collect();
         for node in nodes {
             self.forget(node, out);
         }

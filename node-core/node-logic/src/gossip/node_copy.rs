@@ -78,14 +78,14 @@ impl NodeCopy {
     }
 
     /// Returns a hash over the versions and contents of all shards; 0 without any records.
-    pub(super) fn mark(&self) -> u64 {
-        self.digest().map_or(0, |digest| digest.mark())
+    pub(super) fn fingerprint(&self) -> u64 {
+        self.digest().map_or(0, |digest| digest.fingerprint())
     }
 }
 
 impl NodeDigest {
     /// Returns a hash over origin, incarnation and shard digests.
-    fn mark(&self) -> u64 {
+    fn fingerprint(&self) -> u64 {
         let shards = self.shards.iter().flat_map(|shard| [shard.version, shard.hash]);
         mix(words(&self.origin.0).chain([self.incarnation.0]).chain(shards))
     }

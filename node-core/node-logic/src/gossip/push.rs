@@ -21,7 +21,7 @@ impl GossipState {
     }
 
     fn push_records(&mut self, out: &mut Outbox) {
-        let Some(own_replica) = self.holdings.get(&self.me) else { return };
+        let Some(own_replica) = self.replicas.get(&self.me) else { return };
 
         for kind in RecordKind::ALL {
             let shard = own_replica.shard(kind);
@@ -52,7 +52,10 @@ impl GossipState {
         for batch in split_writes(writes.into_iter(), PUSH_SIZE) {
             publish(GossipDelta::Shared(batch), out);
         }
-        for batch in split_into_batches(hints.into_iter(), PUSH_SIZE, 0) {
+
+        // Hints are not signed.
+        let signature_size = 0;
+        for batch in split_into_batches(hints.into_iter(), PUSH_SIZE, signature_size) {
             publish(GossipDelta::SharedHints(batch), out);
         }
     }
@@ -70,18 +73,18 @@ pub(super) fn split_writes(
     split_into_batches(writes, size, MAX_SIGNATURE_SIZE)
 }
 
-/// Splits items into batches of about `size` encoded bytes, with `reserve` more for each item.
+/// Splits items into batches of about `size` encoded bytes, adding `signature_size` for each item.
 fn split_into_batches<T: serde::Serialize>(
     items: impl Iterator<Item = T>,
     size: usize,
-    reserve: usize,
+    signature_size: usize,
 ) -> Vec<Vec<T>> {
     let mut batches = Vec::new();
     let mut batch = Vec::new();
     let mut batch_bytes = 0;
 
     for item in items {
-        let length = wire::encode(&item).len() + reserve;
+        let length = wire::encode(&item).len() + signature_size;
         if batch_bytes + length > size && !batch.is_empty() {
             batches.push(std::mem::take(&mut batch));
             batch_bytes = 0;

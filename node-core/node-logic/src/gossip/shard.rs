@@ -2,8 +2,8 @@
 //!
 //! A shard is a map with a single writer, which numbers its changes. The number of the last change
 //! is the shard's *version*, so a replica catches up by asking for the changes after its own
-//! version. Removals are remembered as *tombstones*, up to a limit. R1 and R2 are invariants of the
-//! parent module.
+//! version. Removals are remembered as *tombstones*, up to a limit. The labels R1 and R2 in the
+//! assertions refer to the invariants in `gossip`.
 
 use std::{collections::BTreeMap, ops::Bound};
 
@@ -18,6 +18,9 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, RecordKind},
 };
 
+/// One change: its version, the key, and the new record or `None` for a removal.
+type ShardChange = (u64, NodeRecordKey, Option<NodeRecord>);
+
 /// Identifies a shard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ShardId {
@@ -27,13 +30,13 @@ pub struct ShardId {
     pub kind: RecordKind,
 }
 
-/// Replica of the records of one kind of one node and incarnation, with the latest change of each
-/// key.
+/// Replica of one kind of records that one node has written since it started. Only the latest
+/// change of each key is kept.
 #[derive(Clone, Debug)]
 pub struct Shard {
     id: ShardId,
     version: u64,
-    /// XOR of the hashes of all entries, which allows an update per change.
+    /// XOR of the hashes of all entries, so that a change can update it without rehashing the rest.
     hash: u64,
     /// Current records.
     entries: BTreeMap<NodeRecordKey, ShardEntry>,
@@ -162,12 +165,7 @@ impl Shard {
     }
 
     /// Wraps the changes that lead from version `from` to version `to`.
-    fn delta(
-        &self,
-        from: u64,
-        to: u64,
-        changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
-    ) -> ShardDelta {
+    fn delta(&self, from: u64, to: u64, changes: Vec<ShardChange>) -> ShardDelta {
         let ShardId { origin, incarnation, kind } = self.id;
         ShardDelta { origin, incarnation, kind, from, to, whole: false, changes }
     }
@@ -176,12 +174,8 @@ impl Shard {
     ///
     /// # Panics
     ///
-    /// If `to` is lower than the version of this replica: the caller has to check first (R2).
-    pub fn extend(
-        &mut self,
-        to: u64,
-        changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
-    ) -> Vec<NodeRecordKey> {
+    /// If `to` is lower than the version of this replica. The caller has to check that first.
+    pub fn extend(&mut self, to: u64, changes: Vec<ShardChange>) -> Vec<NodeRecordKey> {
         let mut changed_keys = Vec::new();
         for (version, key, value) in changes {
             // A delta may overlap with changes that this replica already has.
@@ -201,13 +195,9 @@ impl Shard {
         changed_keys
     }
 
-    /// Replaces this replica with a whole shard, and returns the keys that differ, without a
-    /// transient removal of the unchanged keys.
-    pub fn replace(
-        &mut self,
-        to: u64,
-        changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
-    ) -> Vec<NodeRecordKey> {
+    /// Replaces this replica with a whole shard. Returns only the keys that really differ, so that
+    /// other services do not see unchanged records disappear and come back.
+    pub fn replace(&mut self, to: u64, changes: Vec<ShardChange>) -> Vec<NodeRecordKey> {
         let mut new_shard = Self::new(self.id);
         new_shard.extend(to, changes);
         // A whole shard has no tombstones, so this replica cannot pass on earlier removals.

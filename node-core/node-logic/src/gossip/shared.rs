@@ -1,6 +1,6 @@
 //! Shared values: a last-writer-wins map with hybrid-clock stamps.
 //!
-//! A *limit* on a writer, such as the revocation of a member, can make its writes *void* after they
+//! Removing or demoting a member can make its writes *void* (invalid) after they
 //! were merged. The value that such a write replaced then has to come back. The map therefore also
 //! holds *hidden* writes, one for each key and writer: writes that a different writer replaced, and
 //! void writes. Hidden writes are neither read nor sent.
@@ -84,7 +84,7 @@ impl SharedValues {
         self.entries.get(key).map(|entry| (entry.stamp, &entry.value))
     }
 
-    /// Returns the current write of `key`, as it is forwarded.
+    /// Returns the current write of `key` with its signature, ready to be sent to another node.
     #[must_use]
     pub fn write_of(&self, key: &SharedKey) -> Option<SharedWrite> {
         let SharedEntry { stamp, value, signature, .. } = self.entries.get(key)?.clone();
@@ -180,7 +180,7 @@ impl SharedValues {
         changes
     }
 
-    /// Returns `true` if a hidden write is void, and would be current otherwise.
+    /// Returns `true` if some write would be the current one, had it not been found void.
     #[must_use]
     pub fn has_void_writes(&self) -> bool {
         self.hidden
@@ -188,7 +188,7 @@ impl SharedValues {
             .any(|(key, writes)| writes.iter().any(|entry| self.is_newer(key, entry.stamp)))
     }
 
-    /// Forgets the hidden writes that `select` picks by key, stamp, and stamp of the current write.
+    /// Forgets the hidden writes for which `select(key, stamp, current_stamp)` is `true`.
     /// Returns their keys and writers.
     pub(super) fn forget_hidden(
         &mut self,
@@ -207,13 +207,13 @@ impl SharedValues {
         forgotten
     }
 
-    /// Replaces the current write of `key`. The former write is hidden, unless it has the same
-    /// writer as the new one.
+    /// Replaces the current write of `key`; `None` leaves the key without one. The former write is
+    /// kept as a hidden write, unless it has the same writer as the new one.
     fn set_current(&mut self, key: &SharedKey, entry: Option<SharedEntry>) {
         let writer = entry.as_ref().map(|entry| entry.stamp.node);
         let former = match entry {
             Some(entry) => {
-                self.toggle_mark(key, &entry);
+                self.toggle_in_bucket_hash(key, &entry);
                 self.entries.insert(key.clone(), entry)
             }
             None => self.entries.remove(key),
@@ -221,7 +221,7 @@ impl SharedValues {
 
         let mut hidden = self.hidden.remove(key).unwrap_or_default();
         if let Some(former) = former {
-            self.toggle_mark(key, &former);
+            self.toggle_in_bucket_hash(key, &former);
             hidden.push(former);
         }
         hidden.retain(|entry| Some(entry.stamp.node) != writer);
@@ -233,9 +233,9 @@ impl SharedValues {
     }
 
     /// Adds a write to the hash of its bucket, or takes it out again.
-    fn toggle_mark(&mut self, key: &SharedKey, entry: &SharedEntry) {
+    fn toggle_in_bucket_hash(&mut self, key: &SharedKey, entry: &SharedEntry) {
         let bucket_hash = self.buckets.entry(entry.bucket).or_default();
-        *bucket_hash ^= mark(key, entry.stamp);
+        *bucket_hash ^= fingerprint(key, entry.stamp);
         if *bucket_hash == 0 {
             self.buckets.remove(&entry.bucket);
         }
@@ -278,6 +278,6 @@ impl SharedValues {
 }
 
 /// Returns the hash of a write. The value is left out, because the stamp identifies the write.
-fn mark(key: &SharedKey, stamp: Stamp) -> u64 {
+fn fingerprint(key: &SharedKey, stamp: Stamp) -> u64 {
     hash(&wire::encode(&(key, stamp)))
 }

@@ -11,8 +11,8 @@ use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 
 use crate::records::{SharedWrite, WriteSignature, write_hash};
 
-/// Maximum number of siblings in a path. With 16 writes in a batch, a write costs a sixteenth of a
-/// verification, and each further level would add 32 bytes to it on every disk.
+/// Maximum number of hashes in a path, which allows 16 writes to share one signature check. Each
+/// further level would add 32 bytes to every write on every disk.
 const MAX_PATH_LEN: usize = 4;
 /// Maximum size of an encoded [`WriteSignature`] in bytes.
 pub(super) const MAX_SIGNATURE_SIZE: usize = 64 + 32 * MAX_PATH_LEN + 8;
@@ -108,7 +108,8 @@ fn leaf(write: &SharedWrite) -> [u8; 32] {
 /// Returns the hash of an inner node. The children are sorted, so a path needs no directions.
 fn parent(first: &[u8; 32], second: &[u8; 32]) -> [u8; 32] {
     let (low, high) = if first <= second { (first, second) } else { (second, first) };
-    *blake3::Hasher::new().update(&[1]).update(low).update(high).finalize().as_bytes()
+    let inner_node_prefix = [1];
+    *blake3::Hasher::new().update(&inner_node_prefix).update(low).update(high).finalize().as_bytes()
 }
 
 /// Returns the bytes to sign, which bind a root to this purpose and to one cluster.

@@ -25,12 +25,12 @@ pub(super) struct SyncSessions {
     me: NodeId,
     current: Option<SyncSession>,
     /// Number of sessions offered by this node.
-    turns: u64,
+    offer_count: u64,
     /// Peers scheduled for a session.
     queue: Vec<NodeId>,
     /// Earliest time of the next offer, set after a busy peer or in a long queue.
     pause_until: Instant,
-    /// Peers left in the current round.
+    /// Peers left in the current round. A round visits every peer once, in random order.
     round: Vec<NodeId>,
     /// Peers without differences in the last session.
     equal: BTreeSet<NodeId>,
@@ -44,7 +44,7 @@ pub(super) struct SyncSessions {
 #[derive(Debug)]
 struct SentOffer {
     /// Session number.
-    turn: u64,
+    number: u64,
     sent_at: Instant,
 }
 
@@ -53,7 +53,7 @@ struct SentOffer {
 struct SyncSession {
     peer: NodeId,
     /// Session number, assigned by the offering node.
-    turn: u64,
+    number: u64,
     /// `true` if this node offered the session.
     is_offerer: bool,
     /// Time of the last message of the peer.
@@ -79,7 +79,7 @@ impl SyncSessions {
     /// three nodes that offer to each other in a circle do not repeat the conflict.
     const MAX_BUSY_PAUSE: Duration = Duration::from_millis(20);
 
-    /// Number of offers whose late responses are measured.
+    /// Number of offers that are remembered, so that even a late answer yields a round-trip time.
     const MEASURED_OFFERS: usize = 8;
     /// Queue length above which sessions are spaced out. The first session transfers everything,
     /// and further ones are of little use while all nodes are still starting.
@@ -91,7 +91,7 @@ impl SyncSessions {
         Self {
             me,
             current: None,
-            turns: 0,
+            offer_count: 0,
             queue: Vec::new(),
             pause_until: Instant(0),
             round: Vec::new(),
@@ -108,11 +108,11 @@ impl SyncSessions {
         (3 * previous.min(latest)).clamp(Self::TIMEOUT, SILENCE_TIMEOUT)
     }
 
-    /// Measures the round trip of the offer `turn`, even if its session is over; `None` stands for
-    /// the latest offer.
-    pub(super) fn on_answer(&mut self, now: Now, turn: Option<u64>) {
-        let turn = turn.unwrap_or(self.turns);
-        let Some(offer) = self.offers.iter().find(|offer| offer.turn == turn) else { return };
+    /// Measures the round trip of the offer `number`, even if its session is over; `None` stands
+    /// for the latest offer.
+    pub(super) fn on_answer(&mut self, now: Now, number: Option<u64>) {
+        let number = number.unwrap_or(self.offer_count);
+        let Some(offer) = self.offers.iter().find(|offer| offer.number == number) else { return };
 
         let [_, latest] = self.round_trips;
         self.round_trips = [latest, now.at.since(offer.sent_at)];
@@ -166,13 +166,17 @@ impl SyncSessions {
         let pick = out.random_below(u64::try_from(self.queue.len()).unwrap_or(u64::MAX));
         let peer = self.queue.swap_remove(usize::try_from(pick).unwrap_or(0));
 
-        self.turns += 1;
+        self.offer_count += 1;
         self.offers.truncate(Self::MEASURED_OFFERS - 1);
-        self.offers.push_front(SentOffer { turn: self.turns, sent_at: now.at });
-        self.current =
-            Some(SyncSession { peer, turn: self.turns, is_offerer: true, last_message: now.at });
+        self.offers.push_front(SentOffer { number: self.offer_count, sent_at: now.at });
+        self.current = Some(SyncSession {
+            peer,
+            number: self.offer_count,
+            is_offerer: true,
+            last_message: now.at,
+        });
 
-        Some((peer, self.turns))
+        Some((peer, self.offer_count))
     }
 
     /// Returns the time at which [`Self::start_next`] can start a session.
@@ -199,19 +203,19 @@ impl SyncSessions {
     }
 
     /// Accepts an offer of `peer`, unless a session with another peer is active.
-    pub(super) fn accept(&mut self, now: Now, peer: NodeId, turn: u64) -> bool {
+    pub(super) fn accept(&mut self, now: Now, peer: NodeId, number: u64) -> bool {
         if self.is_busy(now) && !self.is_with(peer) {
             return false;
         }
 
-        self.current = Some(SyncSession { peer, turn, is_offerer: false, last_message: now.at });
+        self.current = Some(SyncSession { peer, number, is_offerer: false, last_message: now.at });
         true
     }
 
-    /// Returns the state of session `turn` with `peer`.
-    pub(super) fn state(&self, now: Now, peer: NodeId, turn: u64) -> SyncState {
+    /// Returns the state of session `number` with `peer`.
+    pub(super) fn state(&self, now: Now, peer: NodeId, number: u64) -> SyncState {
         match self.current {
-            Some(session) if session.peer == peer && session.turn == turn => SyncState::Current,
+            Some(session) if session.peer == peer && session.number == number => SyncState::Current,
             Some(session) if session.peer != peer && self.is_busy(now) => SyncState::Busy,
             _ => SyncState::Over,
         }
@@ -237,8 +241,8 @@ impl SyncSessions {
         }
     }
 
-    /// Ends the session that this node offered to `peer`, as there are no differences; an accepted
-    /// session that `peer` offered continues.
+    /// Ends the session that this node offered to `peer`, because there are no differences. If the
+    /// active session is one that `peer` has offered meanwhile, it continues.
     pub(super) fn finish_equal(&mut self, peer: NodeId) {
         self.current.take_if(|session| session.peer == peer && session.is_offerer);
     }

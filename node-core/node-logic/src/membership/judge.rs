@@ -27,8 +27,9 @@ impl Membership {
         self.redial(now, node, out);
     }
 
-    /// Probes, accuses or gives up a present peer, depending on how long it has been silent.
+    /// Probes or accuses a peer, or declares it down, depending on how long it has been silent.
     fn judge(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
+        // If this node's own timers run late, `health` gives the peer more time.
         let health = self.health;
         let Some(peer) = self.peers.get_mut(&node) else { return };
 
@@ -52,6 +53,7 @@ impl Membership {
             peer.probe_at = now.at + Self::PROBE_INTERVAL;
         }
 
+        // These members could confirm the suspicion. The more of them do, the shorter the timeout.
         let witness_count = self.witnesses_for(node).count();
         if silence >= health.stretch(suspicion::timeout(accuser_count, witness_count)) {
             self.set_state(now, node, PeerChange::Gone(DownCause::Silent), out);
@@ -67,9 +69,11 @@ impl Membership {
             witness_count == 0 || now.at.since(doubtful_since) >= Self::PROBE_TIMEOUT;
         if state == PeerState::Alive && is_probing_done && silence > health.stretch(SUSPECT_AFTER) {
             self.set_state(now, node, PeerChange::Suspect, out);
-            self.accuse(node, true, out);
+            let is_first = true;
+            self.accuse(node, is_first, out);
         } else if state == PeerState::Suspect && is_probe_due {
-            self.accuse(node, false, out);
+            let is_first = false;
+            self.accuse(node, is_first, out);
         }
     }
 }

@@ -4,6 +4,8 @@
 //! cut off. Before an agent is taken over, other services therefore ask how much is known about the
 //! loss. The answer rests on this node's *witness*, the router or link that it probes, and on how
 //! many members stayed reachable (invariant M6 of `membership`).
+//!
+//! A member is *present* while it is alive or merely suspect, and *absent* otherwise.
 
 use std::time::Duration;
 
@@ -43,8 +45,9 @@ pub(super) struct Absence {
     at: Instant,
     /// Latest time at which a message of the member may have arrived, here or at a probed member.
     silent_since: Instant,
-    /// Time of the member's last heartbeat before the loss. The first heartbeat of its return must
-    /// not replace it, since that would hide an outage of this node in between.
+    /// Time of the member's last heartbeat before the loss. This is a copy of `Peer::heard_at`,
+    /// which moves on with the first heartbeat of a returning member. Using that later time would
+    /// hide that this node had an outage in between.
     heard_at: Instant,
     cause: AbsenceCause,
     /// Number of members that may have run until the loss, including this node.
@@ -74,7 +77,7 @@ impl Membership {
     /// a socket during the sleep.
     const BACKLOG_TIME: Duration = Duration::from_secs(1);
 
-    /// Returns the evidence about an absent member (M6); `None` while the member is present.
+    /// Returns the evidence about an absent member; `None` while the member is present.
     #[must_use]
     pub fn loss(&self, now: Now, node: NodeId) -> Option<Loss> {
         if self.is_present(node) {
@@ -90,23 +93,24 @@ impl Membership {
         }
 
         let silent_for = now.at.since(absence.silent_since);
-        let is_unbroken = self.witness.is_unbroken(absence.heard_at, now.at);
+        let has_stayed_connected = self.witness.is_unbroken(absence.heard_at, now.at);
         match absence.cause {
-            AbsenceCause::Announced if is_unbroken => return Some(Loss::Announced),
+            AbsenceCause::Announced if has_stayed_connected => return Some(Loss::Announced),
             // A refusal comes from the member's machine, so the network between them works.
             AbsenceCause::Refused => return Some(Loss::Seen { silent_for }),
             AbsenceCause::Announced | AbsenceCause::Silent => {}
         }
 
-        // The last heartbeat precedes a network cut by less than `SUSPECT_AFTER`. A probe of the
-        // witness that succeeded after that time thus shows that this node was not cut off.
+        // If this node's own network had failed, that would have happened within `SUSPECT_AFTER` of
+        // the last heartbeat. A successful probe of the witness after that time rules it out.
         let is_confirmed = self.witness.has_confirmed(absence.silent_since + SUSPECT_AFTER);
         let has_half_stayed = absence.stayed * 2 >= absence.up_before;
-        if is_unbroken && is_confirmed && has_half_stayed {
+        if has_stayed_connected && is_confirmed && has_half_stayed {
             return Some(Loss::Seen { silent_for });
         }
 
-        // Without a witness, it takes a majority that has outlasted a restart of the router.
+        // Without the witness, the silence might only be a router that restarts. So wait longer
+        // than a restart takes, and require that this node is on the majority's side.
         if silent_for >= Self::ROUTER_RESTART && self.keeps_majority(absence) {
             return Some(Loss::Seen { silent_for });
         }
@@ -138,8 +142,8 @@ impl Membership {
         self.peers.get(&node).is_some_and(|peer| is_refusing(peer, now.at))
     }
 
-    /// Returns the start of the time in which an absent member could have reached this node; `None`
-    /// while this node is cut off: its router fell silent together with the member, or later.
+    /// Returns since when an absent member could have reached this node, had it been running.
+    /// Returns `None` while this node is cut off itself.
     #[must_use]
     pub fn reachable_since(&self, now: Now, node: NodeId) -> Option<Instant> {
         let absence = self.peers.get(&node).and_then(|peer| peer.absence);
@@ -175,8 +179,8 @@ impl Membership {
         self.witness.on_probed(now.at, uplink);
     }
 
-    /// Requests a probe of the uplink if one is due. A member that no longer refuses connections
-    /// counts as silent from now on.
+    /// Requests a probe of the witness if one is due. Probes are more frequent while a takeover may
+    /// depend on them. Also reclassifies members that have stopped refusing connections as silent.
     pub(super) fn watch_uplink(&mut self, now: Now, out: &mut Outbox) {
         let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Idle };
 
@@ -224,7 +228,9 @@ impl Membership {
         };
 
         let absence = match cause {
+            // The peer goes offline.
             Some(cause) if was_present => Some(self.absence(now, peer, cause)),
+            // The peer comes online, which ends its absence.
             None if !was_present => None,
             // The peer stays present, or stays absent.
             _ => return,
@@ -252,10 +258,12 @@ impl Membership {
                     let heard_at = now.at.ago(peer.silence(now.at));
                     peer.state.is_present() && heard_at > silent_since + SUSPECT_AFTER
                 });
+                // This node counts too.
                 1 + heard_later.count()
             }
             // The loss is known at once, before any other member could be heard again, so all live
-            // peers count. The lost member is still among them and stands for this node.
+            // peers count. That still includes the lost member but not this node, which cancels
+            // out.
             AbsenceCause::Announced | AbsenceCause::Refused => {
                 self.peers.values().filter(|peer| peer.state == PeerState::Alive).count().max(1)
             }

@@ -1,9 +1,14 @@
 //! Members and their roles: valid certificates, within the limits set by admins.
 //!
-//! The node derives the roster from the shared values, and asks it whether a write is permitted. A
-//! *limit* is a revocation, by which an admin removes or demotes a member, or a member's own
-//! *departure*; it names the earlier writes of that member that it *keeps* valid. By a
-//! *succession*, a member makes itself an admin after all admins were lost.
+//! The node derives the roster from the gossip's shared values, and asks it whether a write is
+//! permitted.
+//!
+//! # Terms
+//!
+//! - A *limit* reduces a member's rights. It is either a *revocation*, by which an admin removes or
+//!   demotes the member, or a *departure*, by which the member leaves on its own.
+//! - A limit lists the member's earlier writes that stay valid. It is said to *keep* them.
+//! - By a *succession*, a member makes itself an admin after all admins were lost.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -44,7 +49,7 @@ impl Roster {
         Self::derive(VerifiedLinks::default(), own_certificate, shared, now)
     }
 
-    /// Derives the next roster from the current shared values.
+    /// Derives the roster again after a change, without verifying known signatures a second time.
     #[must_use]
     pub fn next(&self, own_certificate: &Certificate, shared: &SharedValues, now: Wall) -> Self {
         Self::derive(self.verified_links.clone(), own_certificate, shared, now)
@@ -109,16 +114,17 @@ impl Roster {
         &self.revoked
     }
 
-    /// Returns `true` if a write is valid, provided that the node in its stamp signed it: the role
-    /// of the writer permits it, or a limit on the writer keeps it.
+    /// Returns `true` if the writer's role permits a write, or a limit on the writer keeps it. The
+    /// writer is the node in the stamp; its signature is not checked here.
     ///
     /// The answer depends on the members and their limits alone, and not on the time of arrival.
     pub fn permits(&mut self, key: &SharedKey, stamp: Stamp, value: &SharedValue) -> bool {
         let writer = stamp.node;
 
         match (key, value.known()) {
-            // Any node may pass a certificate on, with a stamp that replaces no write of an admin.
-            // Otherwise it could replace the certificate of a member with an earlier one.
+            // An admin in the certificate's chain may write it normally. Any other node may pass it
+            // on, but only with the oldest possible stamp, which loses against an admin's write.
+            // Otherwise that node could replace a member's certificate with an outdated one.
             (SharedKey::Member(node), SharedValue::Member(certificate)) => {
                 let is_issuer = certificate
                     .links
@@ -133,11 +139,12 @@ impl Roster {
                     && self.revoked.role(certificate).is_some()
                     && self.is_certificate_of(*node, certificate)
             }
-            // The tombstone only records what a limit has done.
+            // Anyone may delete the certificate of a node that is already removed or has left.
             (SharedKey::Member(node), SharedValue::Deleted) => {
                 self.revoked.is_revoked(*node) || self.revoked.has_left(*node)
             }
-            // A node can announce only its own departure, and only for its current admission.
+            // A node can announce only its own departure. If it has been admitted again since, the
+            // old departure no longer counts.
             (SharedKey::Left(node, admission), SharedValue::Left(departure)) => {
                 *node == writer
                     && *admission == self.revoked.admission(writer)
@@ -163,7 +170,9 @@ impl Roster {
     /// Returns `true` if the chain of `certificate` leads from the cluster key to `node`, expired
     /// or not.
     fn is_certificate_of(&mut self, node: NodeId, certificate: &Certificate) -> bool {
-        let verified = certificate.verify_with(&mut self.verified_links, self.cluster, Wall(0));
+        let before_any_expiry = Wall(0);
+        let verified =
+            certificate.verify_with(&mut self.verified_links, self.cluster, before_any_expiry);
         verified.is_ok_and(|(holder, _)| holder == node)
     }
 }
@@ -173,7 +182,8 @@ fn collect_limits(own_certificate: &Certificate, shared: &SharedValues) -> Revoc
     let me = own_certificate.node();
     let mut revoked = Revocations::default();
 
-    // A succession counts if the user of this node confirmed it, or joined under it.
+    // A succession counts if this node's user has confirmed it, or if it is part of this node's own
+    // certificate chain.
     if let Some(me) = me {
         for certificate in successors_of(shared, me) {
             revoked.accept_successions(certificate);
@@ -183,7 +193,7 @@ fn collect_limits(own_certificate: &Certificate, shared: &SharedValues) -> Revoc
 
     for (key, value) in shared.iter() {
         if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
-            // A succession can lift a demotion, which leaves a role, but not a removal.
+            // A succession can undo a demotion, but not a removal. Only a demotion has a `role`.
             let is_lifted = limit.role.is_some()
                 && revoked
                     .successions()
@@ -196,8 +206,9 @@ fn collect_limits(own_certificate: &Certificate, shared: &SharedValues) -> Revoc
             revoked.insert(*node, limit);
         }
 
-        // Departures sort after all revocations. A node that leaves remains a member in its own
-        // view until it has founded its next cluster.
+        // The keys of departures sort after those of revocations, so `revoked` already has every
+        // revocation here. This node's own departure is skipped, because it has to see itself as a
+        // member until it has founded its next cluster.
         if let (SharedKey::Left(node, admission), SharedValue::Left(departure)) = (key, value)
             && *admission == revoked.admission(*node)
             && me != Some(*node)
@@ -217,19 +228,22 @@ pub(crate) fn successors_of(shared: &SharedValues, node: NodeId) -> &[Certificat
     }
 }
 
-/// Returns the serial number that a succession needs in order to lift the present limit on `node`;
+/// Returns the serial number that a succession needs in order to lift the current limit on `node`;
 /// 0 if there is no limit.
 pub(crate) fn limit_serial(shared: &SharedValues, node: NodeId) -> u64 {
     let key = SharedKey::Revoked(node);
     let (Some(stamp), Some(value)) = (shared.stamp(&key), shared.get(&key)) else { return 0 };
 
-    // The number is the first eight bytes of the limit's id, so it fits no later limit.
+    // The number is the first eight bytes of the limit's id, so an old succession cannot be reused
+    // against a later limit.
     let id = write_id(&key, stamp, value);
     id.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte))
 }
 
-/// Returns `false` for a value that is under the wrong key. Its readers might still recognize it
-/// there, although that key requires a lower role.
+/// Returns `false` for a value that is stored under the wrong key.
+///
+/// Permissions depend on the key. Without this check, a member could store an agent's specification
+/// under a key that needs a lower role, and code that scans all values might still pick it up.
 fn is_under_own_key(key: &SharedKey, value: &SharedValue) -> bool {
     match value {
         SharedValue::Spec(spec) => matches!(key, SharedKey::Spec(name) if *name == spec.name),
@@ -292,12 +306,13 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
             Role::Observer
         }
         SharedKey::ProblemReceipt(..) | SharedKey::QuestionReceipts(_) => Role::Worker,
-        // Workers write these keys in normal operation. The host of an agent amends its intent at
-        // its end and in a planned move, and stewards write assignments and alerts.
+        // Workers write these keys in normal operation. A node amends an agent's desired state when
+        // the agent ends or moves, and any worker may be chosen to write assignments and alerts.
         SharedKey::Amendment(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,
-        // The executor writes the outcome, and checks the rights of the signer of an order.
+        // The worker that replaces an agent's files writes the outcome here. It checks for itself
+        // whether the member who ordered the replacement was allowed to.
         SharedKey::Replacement(_) => Role::Worker,
-        // The host of an instance judges its trial, and whether it runs well.
+        // The node that runs an instance reports whether its update worked, and how well it runs.
         SharedKey::UpdatePass(_)
         | SharedKey::UpdateFailure(_)
         | SharedKey::ProvenHost(_)

@@ -54,7 +54,7 @@ pub struct JoinerProof {
     pub signature: [[u8; 32]; 2],
 }
 
-/// Keyed BLAKE3 hash that proves that a host knows the verifier of an invite, for one pairing only.
+/// Keyed BLAKE3 hash by which the host proves that it knows the invite too, for one pairing only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostProof(pub [u8; 32]);
 
@@ -80,8 +80,8 @@ pub enum LobbyRequest {
     /// Invites a node that is alone in its cluster to join. A user on that node decides whether to
     /// send a join request.
     Offer,
-    /// Requests to join with the proof of an invite. The host decides at once, so the request
-    /// occupies no slot there. A repeated request has the same nonce.
+    /// Requests to join with the proof of an invite. The host decides at once, so this does not
+    /// count against its limit of open requests. A repeated request has the same nonce.
     Redeem { hello: Hello, nonce: Nonce, proof: JoinerProof },
     /// Replaces `Wait` once the user of the joiner has confirmed the code.
     Confirm,
@@ -157,7 +157,7 @@ pub enum Refusal {
     #[error("the request expired without an answer")]
     Expired,
     /// Nonce that differs from the commitment.
-    #[error("the other computer changed its nonce")]
+    #[error("the other computer changed its pairing data halfway")]
     BadReveal,
     /// Unknown, used, revoked or expired invite.
     #[error("the invite or join key is unknown, used, revoked or expired")]
@@ -172,7 +172,7 @@ pub enum Refusal {
     #[error("too many requests; try again later")]
     Busy,
     /// Host that may not admit members: no admin, or its certificate chain is full or invalid.
-    #[error("this computer cannot admit members")]
+    #[error("this computer isn't allowed to add computers")]
     CannotAdmit,
     /// Unknown request.
     #[error("there is no such request")]
@@ -181,7 +181,7 @@ pub enum Refusal {
     #[error("the versions are incompatible")]
     Version,
     /// Joiner in a cluster with further members, which it must leave first.
-    #[error("this computer is in a cluster with other members")]
+    #[error("this computer is in a cluster with other computers")]
     Member,
     /// The host belongs to a different cluster than the joiner's user chose. The joiner ends the
     /// request itself.

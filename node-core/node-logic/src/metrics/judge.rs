@@ -23,9 +23,9 @@ pub struct Vitals {
     pub cpu: Option<f32>,
     /// Memory usage in percent.
     pub memory: Option<f32>,
-    /// Usage of the volume of the data folder, in percent.
+    /// Usage of the disk that holds the node's data folder, in percent.
     pub disk: Option<f32>,
-    /// Lead of the clocks of other members, in milliseconds.
+    /// How far the other members' clocks are ahead of this node's, in milliseconds.
     pub clock_offset: Option<f32>,
     pub agents: Vec<AgentVitals>,
     /// Readings of user-defined rules and of failed requests, as rule, subject and value.
@@ -98,7 +98,7 @@ impl AlertEvaluator {
     }
 
     /// Evaluates the measurements of one second, and returns the current breaches.
-    pub fn judge(&mut self, now: Now, vitals: &Vitals, values: &Values) -> Vec<Breach> {
+    pub fn judge(&mut self, now: Now, vitals: &Vitals, settings: &Values) -> Vec<Breach> {
         let mut readings = Readings::default();
 
         let node = Subject::Node(self.me);
@@ -123,7 +123,7 @@ impl AlertEvaluator {
         }
 
         self.add_exited_agents(now.at, &mut readings);
-        self.evaluate_all(now, readings, values)
+        self.evaluate_all(now, readings, settings)
     }
 
     /// Adds the readings of the agents that were not measured this time. Such an agent may restart,
@@ -145,14 +145,14 @@ impl AlertEvaluator {
     }
 
     /// Passes each reading to its watch, and returns the current breaches.
-    fn evaluate_all(&mut self, now: Now, mut readings: Readings, values: &Values) -> Vec<Breach> {
-        // A subject that is gone counts as not measured.
+    fn evaluate_all(&mut self, now: Now, mut readings: Readings, settings: &Values) -> Vec<Breach> {
+        // A watch whose agent is gone has no reading. Give it an empty one, so that it can clear.
         for key in self.watches.keys() {
             readings.by_key.entry(key.clone()).or_insert(None);
         }
 
         for ((rule, subject), value) in readings.by_key {
-            if let Some(thresholds) = AlertThresholds::of(rule, values) {
+            if let Some(thresholds) = AlertThresholds::of(rule, settings) {
                 self.evaluate(now, (rule, subject), value, &thresholds);
             } else {
                 // The settings disable this rule.
@@ -243,8 +243,8 @@ impl AgentHistory {
 }
 
 impl Readings {
-    /// Adds a value. The highest value counts if a rule and subject have several, as with the error
-    /// rates of an agent's messages and of its requests.
+    /// Adds a value. If the rule and subject already have one, the higher value counts. For
+    /// example, an agent has one error rate for its messages and another for its requests.
     fn add(&mut self, rule: AlertRule, subject: &Subject, value: Option<f32>) {
         let highest = self.by_key.entry((rule, subject.clone())).or_default();
         if let Some(value) = value {

@@ -31,44 +31,44 @@ impl AlertThresholds {
     /// uses no measurement. The unit is percent, except for restarts (a count) and clocks
     /// (milliseconds).
     #[must_use]
-    pub fn of(rule: AlertRule, values: &Values) -> Option<Self> {
+    pub fn of(rule: AlertRule, settings: &Values) -> Option<Self> {
         let limit = match rule {
             AlertRule::NodeLost | AlertRule::NoQuorum | AlertRule::Problem(_) => return None,
-            AlertRule::Cpu => enabled_limit(values.alert_cpu)?,
-            AlertRule::Memory => enabled_limit(values.alert_memory)?,
-            AlertRule::Disk => enabled_limit(values.alert_disk)?,
-            AlertRule::Errors => enabled_limit(values.alert_errors)?,
-            AlertRule::Restarts => enabled_limit(values.alert_restarts)?,
-            AlertRule::Mailbox => enabled_limit(values.alert_mailbox)?,
-            AlertRule::ClockSkew => values.alert_clock_skew.as_secs_f64() * 1_000.0,
+            AlertRule::Cpu => enabled_limit(settings.alert_cpu)?,
+            AlertRule::Memory => enabled_limit(settings.alert_memory)?,
+            AlertRule::Disk => enabled_limit(settings.alert_disk)?,
+            AlertRule::Errors => enabled_limit(settings.alert_errors)?,
+            AlertRule::Restarts => enabled_limit(settings.alert_restarts)?,
+            AlertRule::Mailbox => enabled_limit(settings.alert_mailbox)?,
+            AlertRule::ClockSkew => settings.alert_clock_skew.as_secs_f64() * 1_000.0,
             AlertRule::Own(name) => {
-                let own_rule = values.alert_rules.get(name)?;
-                return Some(Self::from_metric_rule(own_rule, values));
+                let own_rule = settings.alert_rules.get(name)?;
+                return Some(Self::from_metric_rule(own_rule, settings));
             }
         };
-        let margin = f64::from(values.alert_margin) / 100.0;
+        let margin = f64::from(settings.alert_margin) / 100.0;
 
-        // Exits are already counted over minutes. The alert is therefore raised at once, and
-        // cleared when the period has no exit.
+        // Restarts are already counted over a window of minutes, so no further delay is needed. The
+        // alert is cleared once the window has no restart, that is, when the count is below 1.
         let is_restart_count = rule == AlertRule::Restarts;
         Some(Self {
             raise: narrow(limit),
-            raise_after: if is_restart_count { Duration::ZERO } else { values.alert_after },
+            raise_after: if is_restart_count { Duration::ZERO } else { settings.alert_after },
             clear: if is_restart_count { 1.0 } else { narrow(limit * (1.0 - margin)) },
-            clear_after: values.alert_clear_after,
+            clear_after: settings.alert_clear_after,
             inverted: false,
         })
     }
 
     /// Returns the thresholds of a user-defined rule. The rule is breached only strictly beyond its
     /// limit, so the thresholds are moved up to the next float.
-    fn from_metric_rule(rule: &MetricRule, values: &Values) -> Self {
+    fn from_metric_rule(rule: &MetricRule, settings: &Values) -> Self {
         let sign = if rule.below { -1.0 } else { 1.0 };
         Self {
             raise: (rule.limit * sign).next_up(),
             raise_after: rule.after,
-            clear: (rule.clear_limit(values.alert_margin) * sign).next_up(),
-            clear_after: values.alert_clear_after,
+            clear: (rule.clear_limit(settings.alert_margin) * sign).next_up(),
+            clear_after: settings.alert_clear_after,
             inverted: rule.below,
         }
     }

@@ -51,7 +51,7 @@ impl BackupNodes {
         self.refusals.contains_key(&(name.clone(), node))
     }
 
-    /// Forgets refusals after their end.
+    /// Forgets the refusals that have expired.
     pub(super) fn expire(&mut self, now: Instant) {
         self.refusals.retain(|_, end| now < *end);
     }
@@ -64,8 +64,8 @@ pub(super) fn backup_node(name: &Name, holder: NodeId, view: LocalView<'_>) -> O
 
 /// Returns `true` if a member may receive the state and the files of an agent.
 ///
-/// The owner of the agent chooses these members. A node can only decline, which it does if it
-/// accepts only the programs of its own user and the agent belongs to another user.
+/// The agent's owner chooses which members to trust with them. A trusted member still declines
+/// another user's agent if it is set to accept only its own user's programs.
 pub(crate) fn may_have_state(
     desired: &DesiredState<'_>,
     node: NodeId,
@@ -81,8 +81,8 @@ pub(crate) fn may_have_state(
 
 /// Chooses the backup node for an agent on `holder`, by rendezvous hashing of the name.
 ///
-/// Nodes that fulfil the constraints of the agent precede all others, since the agent can start
-/// there. Next, fixed computers precede portable ones.
+/// Nodes that meet the agent's constraints come first, because the agent could start there. Among
+/// those, stationary computers are preferred to portable ones.
 fn choose(
     name: &Name,
     holder: NodeId,
@@ -101,9 +101,9 @@ fn choose(
         let summary = summary_of(view.gossip, node);
         let is_suitable =
             summary.is_some_and(|summary| placement::is_suitable(desired.spec, summary));
-        let is_fixed = summary.is_some_and(|summary| !summary.portable);
+        let is_stationary = summary.is_some_and(|summary| !summary.portable);
         let score = placement::score(name.as_str(), node, NodeSummary::DEFAULT_WEIGHT);
 
-        (is_suitable, is_fixed, score, node)
+        (is_suitable, is_stationary, score, node)
     })
 }

@@ -1,7 +1,7 @@
 //! Input for migration decisions.
 //!
 //! Migration moves agents, but leaves the choice of their nodes to the placement rules of
-//! `supervision`. The methods here put its questions to those rules. Some agents are placed by a
+//! `supervision`. The methods here are shortcuts to those rules. Some agents are placed by a
 //! *steward*, one member that decides for all, instead of by each node for itself.
 
 use covey_types::{
@@ -38,14 +38,16 @@ impl<'a> MigrationContext<'a> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
         let desired = inputs.desired_state(name)?;
 
-        match inputs.choose_capable(&desired, true) {
+        // The move starts here, so this node needs an answer even if it is not the steward.
+        let as_steward = true;
+        match inputs.choose_capable(&desired, as_steward) {
             TargetChoice::Node(node) => Some(node),
             TargetChoice::Assign(nodes) => nodes.first().copied(),
             TargetChoice::Nowhere(_) => None,
         }
     }
 
-    /// Returns the node that would get an agent from `from` in an evacuation.
+    /// Returns the node that would take an agent if it had to leave the node `from`.
     pub(crate) fn successor(self, name: &Name, from: NodeId) -> Option<NodeId> {
         let mut candidates = self.candidates();
         candidates.retain(|candidate| candidate.node != from);

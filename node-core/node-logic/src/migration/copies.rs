@@ -4,7 +4,8 @@
 //! A *state* is the bytes that an agent exports in order to continue elsewhere; data folders are
 //! handled by `data_folders`. Each node publishes the versions of the snapshots on its disk. That
 //! tells the agent's node that its backup is complete, and tells a new instance where to fetch the
-//! newest state. An *epoch* identifies one instance of an agent.
+//! newest state. An *epoch* identifies one instance of an agent, and a new *generation* begins when
+//! the agent is deliberately restarted without its state.
 
 mod fetch;
 mod sweep;
@@ -40,7 +41,7 @@ pub(super) struct SnapshotCopies {
     snapshots: BTreeMap<Name, Snapshot>,
     /// Total size of the states in `snapshots`.
     bytes: usize,
-    /// Snapshots stored in this step. `on_append` moves them to `unsynced`.
+    /// Snapshots stored while handling the current input. `on_append` moves them to `unsynced`.
     unwritten: Vec<(Name, SnapshotVersion)>,
     /// Snapshots whose write is in progress, by ticket. A version is published only once it is on
     /// disk.
@@ -64,7 +65,7 @@ struct SnapshotUpload {
     id: TransferId,
     version: SnapshotVersion,
     sending: OutgoingTransfer,
-    /// Bytes acknowledged at the last sweep.
+    /// Bytes acknowledged at the last periodic check; used to notice a stalled upload.
     last_confirmed: Option<usize>,
 }
 
@@ -76,7 +77,7 @@ struct IncomingSnapshot {
     receiving: IncomingTransfer,
 }
 
-/// Snapshot that a member has on its disk. The greatest copy has the newest version.
+/// Snapshot that a member has on its disk. Ordered by version, so `max` finds the newest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct PublishedCopy {
     version: SnapshotVersion,
@@ -180,8 +181,7 @@ impl SnapshotCopies {
         };
         let version = SnapshotVersion { generation, epoch, seq };
 
-        // The result is not needed, because the version is published only if the snapshot was
-        // stored.
+        // If there is no room, nothing needs undoing: only stored snapshots are published or sent.
         self.store(name, Snapshot { version, state }, out);
         self.send_copy(name, view, out);
     }
@@ -229,7 +229,7 @@ impl SnapshotCopies {
         }
     }
 
-    /// Assigns the records of this step to write `ticket`.
+    /// Notes that the disk write `ticket` holds the snapshots stored during the current input.
     pub(super) fn on_append(&mut self, ticket: Ticket) {
         if !self.unwritten.is_empty() {
             self.unsynced.insert(ticket, std::mem::take(&mut self.unwritten));
@@ -283,7 +283,7 @@ impl SnapshotCopies {
         self.incoming.retain(|(sender, _), incoming| *sender != from || incoming.name != name);
 
         if self.has_at_least(&name, version) {
-            let reason = "a newer copy is stored on this node".to_owned();
+            let reason = "a newer copy is stored on this computer".to_owned();
             send(from, MigrationMessage::Failed { id, reason }, out);
             return;
         }
@@ -295,14 +295,22 @@ impl SnapshotCopies {
     /// Handles a request for the snapshot of `name`.
     pub(super) fn on_fetch(&mut self, from: NodeId, id: TransferId, name: &Name, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else {
-            let reason = "no copy is stored on this node".to_owned();
+            let reason = "no copy is stored on this computer".to_owned();
             send(from, MigrationMessage::Failed { id, reason }, out);
             return;
         };
 
         let mut sending = OutgoingTransfer::new(from, id, snapshot.state.clone());
         sending.advance(out);
-        self.serving.insert((from, id), sending);
+        self.keep_serving(id, sending);
+    }
+
+    /// Remembers a transfer to a fetching node if it has chunks left to send. The last chunk is
+    /// never acknowledged, so there is nothing to wait for after that.
+    fn keep_serving(&mut self, id: TransferId, sending: OutgoingTransfer) {
+        if !sending.may_be_complete() {
+            self.serving.insert((sending.to, id), sending);
+        }
     }
 
     /// Handles a chunk of a snapshot to store, or of a state that an instance waits for.
@@ -405,8 +413,9 @@ impl SnapshotCopies {
     pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
         if let Some(upload) = self.uploads.values_mut().find(|upload| upload.id == id) {
             upload.sending.on_ack(bytes, out);
-        } else if let Some(sending) = self.serving.get_mut(&(from, id)) {
+        } else if let Some(mut sending) = self.serving.remove(&(from, id)) {
             sending.on_ack(bytes, out);
+            self.keep_serving(id, sending);
         }
     }
 
@@ -455,7 +464,7 @@ impl SnapshotCopies {
                 failed.insert(from);
             }
 
-            self.find_snapshot(&name, epoch, failed, timeouts, view, out);
+            self.restore_or_fetch(&name, epoch, failed, timeouts, view, out);
         }
 
         if self.sweep_at <= now.at {
@@ -504,4 +513,27 @@ fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option
 fn publish_version(name: &Name, version: Option<SnapshotVersion>, out: &mut Outbox) {
     let value = version.map(NodeRecord::Snapshot);
     out.publish_record(NodeRecordKey::Snapshot(name.clone()), value);
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::{hlc::Clock, time::Wall};
+
+    use super::*;
+
+    #[test]
+    fn served_snapshot_is_forgotten_once_it_is_sent() {
+        let me = NodeId([0; 32]);
+        let name = Name::new("counter").unwrap();
+        let version = SnapshotVersion { generation: 1, epoch: Epoch(1), seq: 1 };
+        let snapshot = Snapshot { version, state: AgentState(b"7".as_slice().into()) };
+        let now = Now { at: Instant(0), wall: Wall(0) };
+        let mut copies = SnapshotCopies::new(now, me, vec![(name.clone(), snapshot)]);
+        let mut out = Outbox::new(Clock::new(me, Wall(0)), [1; 32]);
+
+        copies.on_fetch(NodeId([1; 32]), TransferId(1), &name, &mut out);
+
+        assert!(out.poll_effect().is_some());
+        assert!(copies.serving.is_empty());
+    }
 }

@@ -1,9 +1,14 @@
 //! Evacuation of a node that is drained, leaves, or is about to sleep.
 //!
-//! An agent leaves in one of two ways. In a *hand-off*, its next instance is ready before the one
-//! here stops. Otherwise it is *released*: it stops here, and placement starts it elsewhere. A
-//! *hand-over* is an evacuation of only some agents, by a node that is still running. An agent
-//! *travels* with a portable computer if it stays there while the computer is away.
+//! Each agent leaves in one of two ways. In a *hand-off*, its next instance is ready before the one
+//! here stops. Otherwise it is *released*: it stops here, and placement starts it elsewhere.
+//!
+//! There are three kinds of evacuation:
+//!
+//! - A *drain* is requested by a user, and moves a few agents at a time.
+//! - A *leave* empties the node while it shuts down.
+//! - A *hand-over* (not to be confused with a hand-off) prepares a node that is still running for a
+//!   sleep, a shutdown or a change of cluster. It moves only the agents that would be affected.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,7 +34,7 @@ use crate::{
     },
 };
 
-/// Deadline for hand-offs; the remaining agents are then stopped.
+/// Kind of an evacuation, with the deadline for its hand-offs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum EvacuationDeadline {
     /// Drain; its deadline survives a restart.
@@ -55,14 +60,14 @@ impl EvacuationDeadline {
 /// Reason for the hand-over of a node's agents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HandOverReason {
-    /// The computer is about to sleep. Agents that are pinned to it and travel with it are not
-    /// handed over.
+    /// The computer is about to sleep. If it is a laptop, agents with data that are pinned to it
+    /// stay.
     Sleep,
     /// The node is about to leave its cluster. The agents that it owns are not handed over, because
     /// they move with it to the new cluster.
     Departure,
-    /// The node is about to stop, unless that would strand data. Only agents with data are handed
-    /// over, except those that travel with the computer.
+    /// The node wants to stop, and first makes sure that no data is stranded on it. Only agents
+    /// with data are handed over, except those that are pinned to this computer if it is a laptop.
     Shutdown,
 }
 
@@ -70,9 +75,9 @@ impl HandOverReason {
     /// Whether a hand-over for this reason moves the agent off the node `me`.
     fn applies_to(self, me: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> bool {
         match self {
-            Self::Sleep => !travels_from(me, desired, view),
+            Self::Sleep => !stays_on_laptop(me, desired, view),
             Self::Departure => desired.intent.owner != me,
-            Self::Shutdown => desired.spec.data.is_some() && !travels_from(me, desired, view),
+            Self::Shutdown => desired.spec.data.is_some() && !stays_on_laptop(me, desired, view),
         }
     }
 }
@@ -89,8 +94,8 @@ pub(super) struct Evacuation {
     retries: BTreeMap<Name, Instant>,
     /// Agents that are being stopped here.
     stopping: BTreeSet<Name>,
-    /// `true` once the end of the evacuation was published.
-    is_published: bool,
+    /// `true` once the end of the evacuation was reported.
+    is_end_reported: bool,
 }
 
 impl Evacuation {
@@ -106,7 +111,7 @@ impl Evacuation {
             failed: BTreeMap::new(),
             retries: BTreeMap::new(),
             stopping: BTreeSet::new(),
-            is_published: false,
+            is_end_reported: false,
         }
     }
 
@@ -149,7 +154,7 @@ impl Evacuation {
     }
 
     /// Whether the deadline has passed.
-    fn is_late(&self, now: Now) -> bool {
+    fn is_past_deadline(&self, now: Now) -> bool {
         match self.until {
             EvacuationDeadline::Drain(until) => until <= now.wall,
             EvacuationDeadline::Leave(until) | EvacuationDeadline::HandOver(_, until) => {
@@ -160,7 +165,7 @@ impl Evacuation {
 
     /// Returns the time at which [`Self::advance`] is due.
     pub(super) fn next_timeout(&self, now: Now) -> Option<Instant> {
-        if self.is_published || self.is_late(now) {
+        if self.is_end_reported || self.is_past_deadline(now) {
             return None;
         }
 
@@ -181,7 +186,9 @@ impl Evacuation {
         out: &mut Outbox,
     ) {
         let view = context.view;
-        let is_late = self.is_late(now);
+        let is_past_deadline = self.is_past_deadline(now);
+
+        // Some stacks keep their containers running while the node is off, and need not move.
         let mut local_agents: Vec<(&Name, AgentPhase)> = view
             .gossip
             .agents_of(me)
@@ -194,8 +201,8 @@ impl Evacuation {
 
         if let EvacuationDeadline::HandOver(reason, _) = self.until {
             // Only a shutdown goes on to stop agents after the deadline.
-            let has_given_up = is_late && reason != HandOverReason::Shutdown;
-            if self.is_published || has_given_up {
+            let has_given_up = is_past_deadline && reason != HandOverReason::Shutdown;
+            if self.is_end_reported || has_given_up {
                 return;
             }
 
@@ -210,24 +217,27 @@ impl Evacuation {
         }
 
         if local_agents.is_empty() {
-            self.publish_end(out);
+            self.report_end(out);
             return;
         }
-        self.is_published = false;
+
+        // Agents may have appeared since the end was reported. If so, it is reported again later.
+        self.is_end_reported = false;
 
         let mut candidates = context.candidates();
         candidates.retain(|candidate| candidate.node != me);
 
         // A drain moves only a few agents at a time, until its deadline.
-        let is_throttled = !is_late && matches!(self.until, EvacuationDeadline::Drain(_));
+        let is_throttled = !is_past_deadline && matches!(self.until, EvacuationDeadline::Drain(_));
         for (name, phase) in local_agents {
             let moving_count = outgoing.evacuation_count() + self.stopping.len();
             if is_throttled && moving_count >= Self::MAX_CONCURRENT {
                 return;
             }
 
-            let must_wait = if is_late {
-                // Only the target can end a hand-off once it may run the agent.
+            let must_wait = if is_past_deadline {
+                // After the deadline every agent is stopped, unless its whole state has been sent.
+                // The target may already be running that agent, so its answer has to be awaited.
                 outgoing.may_run_at_target(name)
             } else {
                 self.stopping.contains(name)
@@ -242,11 +252,11 @@ impl Evacuation {
 
     /// Reports, once, that no agent is left to move. A hand-over that moved nothing records no
     /// event.
-    fn publish_end(&mut self, out: &mut Outbox) {
-        if self.is_published {
+    fn report_end(&mut self, out: &mut Outbox) {
+        if self.is_end_reported {
             return;
         }
-        self.is_published = true;
+        self.is_end_reported = true;
 
         let is_hand_over = matches!(self.until, EvacuationDeadline::HandOver(..));
         if self.moved > 0 || !is_hand_over {
@@ -280,15 +290,15 @@ impl Evacuation {
         let view = context.view;
         let now = view.now;
         let me = outgoing.me;
-        let is_late = self.is_late(now);
+        let is_past_deadline = self.is_past_deadline(now);
         let is_leaving = matches!(self.until, EvacuationDeadline::Leave(_));
         let Some(desired) = desired_state(view.gossip, name) else { return };
 
-        // These phases end by themselves. A replaced instance only finishes its requests, while
-        // the agent already runs elsewhere.
+        // Leave instances alone that are in a short transition: stopping, still arriving here, or
+        // finishing their last requests after the agent has moved.
         let is_replaced = phase == AgentPhase::Migrating && outgoing.get(name).is_none();
         let ends_soon = phase == AgentPhase::Arriving || is_replaced;
-        if phase == AgentPhase::Stopping || (ends_soon && !is_late) {
+        if phase == AgentPhase::Stopping || (ends_soon && !is_past_deadline) {
             return;
         }
 
@@ -299,12 +309,12 @@ impl Evacuation {
             return;
         }
 
-        let travels_along = is_leaving && travels_from(me, &desired, view);
-        let target = if travels_along { None } else { context.choose(name, candidates) };
+        let stays_here = is_leaving && stays_on_laptop(me, &desired, view);
+        let target = if stays_here { None } else { context.choose(name, candidates) };
 
         // Waiting is no option after the deadline, or on a leaving node that cannot move the agent.
         let cannot_move = target.is_none() || failure.is_some();
-        if is_late || (is_leaving && cannot_move) {
+        if is_past_deadline || (is_leaving && cannot_move) {
             self.release(name, out);
             return;
         }
@@ -317,7 +327,7 @@ impl Evacuation {
                 }
             }
             None if desired.intent.run => {
-                self.schedule_retry(now, name.clone(), "no eligible computer".to_owned());
+                self.schedule_retry(now, name.clone(), "no computer can run it".to_owned());
             }
             // The agent can restart elsewhere, or need not run at all.
             _ => self.release(name, out),
@@ -331,7 +341,8 @@ impl Evacuation {
     }
 }
 
-/// Returns `true` if an agent travels with the computer of `me`.
-fn travels_from(me: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> bool {
+/// Returns `true` if `me` is a portable computer, and the agent has data and is pinned to it. Such
+/// an agent stays there while the computer sleeps or is away.
+fn stays_on_laptop(me: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> bool {
     desired.intent.pin == Some(me) && desired.travels(view)
 }

@@ -35,9 +35,10 @@ use crate::{
 pub(super) struct HandOffOffer {
     pub(super) id: TransferId,
     pub(super) name: Name,
-    /// Epoch of the instance at the source.
+    /// Epoch (instance number) of the instance at the source. A later instance has a higher one.
     pub(super) epoch: Epoch,
-    /// Generation of the intent for which the instance at the source was started.
+    /// Restart counter of the agent's desired state when that instance started. If the counter has
+    /// grown since, the instance is outdated.
     pub(super) generation: u64,
     pub(super) cause: MoveCause,
 }
@@ -80,10 +81,10 @@ impl IncomingHandOff {
 
 #[derive(Debug)]
 enum IncomingStage {
-    /// The host starts the instance.
-    Warming,
+    /// The runner is starting the instance.
+    Starting,
     /// The instance waits for the state.
-    Warm(IncomingTransfer),
+    AwaitingState(IncomingTransfer),
     /// The instance restores the state and is about to run.
     Restoring,
 }
@@ -143,14 +144,14 @@ impl IncomingHandOffs {
         &self,
         name: &Name,
         generation: u64,
-        is_closed: bool,
+        is_evacuating: bool,
         context: MigrationContext<'_>,
     ) -> Option<String> {
         let view = context.view;
         let Some(desired) = desired_state(view.gossip, name) else {
             return Some("the computer does not know the agent yet".to_owned());
         };
-        if is_closed {
+        if is_evacuating {
             return Some("the computer accepts no agents".to_owned());
         }
 
@@ -160,7 +161,8 @@ impl IncomingHandOffs {
             return Some("a newer request replaced the move".to_owned());
         }
 
-        // A hand-off would give the data to the new version without a way back.
+        // An update that is still on trial may have to be undone. A hand-off would give the data to
+        // the new version without keeping a snapshot to roll back to.
         let update = Update::of(view.gossip, &desired.spec.name);
         if desired.spec.data.is_some() && update.is_some_and(|update| update.is_on_trial(name)) {
             return Some("the agent is being updated".to_owned());
@@ -186,13 +188,13 @@ impl IncomingHandOffs {
         Some(reasons.join("; "))
     }
 
-    /// Accepts or rejects the offer of an agent. `is_closed` tells that this node is draining or
-    /// leaving.
+    /// Accepts or rejects the offer of an agent. `is_evacuating` is `true` while this node is
+    /// draining or leaving.
     pub(super) fn on_offer(
         &mut self,
         from: NodeId,
         offer: HandOffOffer,
-        is_closed: bool,
+        is_evacuating: bool,
         context: MigrationContext<'_>,
         out: &mut Outbox,
     ) {
@@ -205,8 +207,8 @@ impl IncomingHandOffs {
             self.on_ask(now, from, id, out);
             return;
         }
-        if let Some(reason) = self.refusal(&name, generation, is_closed, context) {
-            self.end(key, MigrationMessage::Failed { id, reason }, out);
+        if let Some(reason) = self.refusal(&name, generation, is_evacuating, context) {
+            self.send_result(key, MigrationMessage::Failed { id, reason }, out);
             return;
         }
 
@@ -223,7 +225,7 @@ impl IncomingHandOffs {
             generation,
             cause,
             ready_at: None,
-            stage: IncomingStage::Warming,
+            stage: IncomingStage::Starting,
             last_message: now.at,
         };
         self.hand_offs.insert(key, incoming);
@@ -236,11 +238,11 @@ impl IncomingHandOffs {
         if let Some(incoming) = self.hand_offs.get_mut(&key) {
             incoming.last_message = now.at;
             let response = match &incoming.stage {
-                IncomingStage::Warming => MigrationMessage::Accept { id },
-                IncomingStage::Warm(state) if state.received_bytes() > 0 => {
+                IncomingStage::Starting => MigrationMessage::Accept { id },
+                IncomingStage::AwaitingState(state) if state.received_bytes() > 0 => {
                     MigrationMessage::Resend { id, after: state.received_bytes() }
                 }
-                IncomingStage::Warm(_) => MigrationMessage::Ready { id },
+                IncomingStage::AwaitingState(_) => MigrationMessage::Ready { id },
                 // The result follows as soon as it is known.
                 IncomingStage::Restoring => return,
             };
@@ -270,7 +272,7 @@ impl IncomingHandOffs {
         let key = HandOffKey { from, id };
         let Some(incoming) = self.hand_offs.get_mut(&key) else { return ChunkOutcome::Unrelated };
         incoming.last_message = now.at;
-        let IncomingStage::Warm(receiving) = &mut incoming.stage else {
+        let IncomingStage::AwaitingState(receiving) = &mut incoming.stage else {
             return ChunkOutcome::Handled;
         };
 
@@ -281,7 +283,7 @@ impl IncomingHandOffs {
                 return ChunkOutcome::Handled;
             }
             ChunkResult::TooLong => {
-                self.discard(key, "the state is too large", out);
+                self.cancel(key, "the state is too large", out);
                 return ChunkOutcome::Handled;
             }
         };
@@ -303,13 +305,13 @@ impl IncomingHandOffs {
         })
     }
 
-    /// Notifies the source that the host has started the instance, which now waits for its state.
+    /// Tells the source that the instance has started, and now waits for its state.
     pub(super) fn on_ready(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
         if let Some((HandOffKey { from, id }, incoming)) = self.find(name, epoch)
-            && matches!(incoming.stage, IncomingStage::Warming)
+            && matches!(incoming.stage, IncomingStage::Starting)
         {
             incoming.ready_at = Some(now.at);
-            incoming.stage = IncomingStage::Warm(IncomingTransfer::default());
+            incoming.stage = IncomingStage::AwaitingState(IncomingTransfer::default());
             send(from, MigrationMessage::Ready { id }, out);
         }
     }
@@ -344,7 +346,7 @@ impl IncomingHandOffs {
         });
 
         self.hand_offs.remove(&key);
-        self.end(key, MigrationMessage::Done { id: key.id, version }, out);
+        self.send_result(key, MigrationMessage::Done { id: key.id, version }, out);
     }
 
     /// Fails the hand-off of an instance that ended, or was told to stop, before it ran.
@@ -352,17 +354,21 @@ impl IncomingHandOffs {
         let Some((key, _)) = self.find(name, epoch) else { return };
 
         self.hand_offs.remove(&key);
-        self.end(key, MigrationMessage::Failed { id: key.id, reason: reason.to_owned() }, out);
+        self.send_result(
+            key,
+            MigrationMessage::Failed { id: key.id, reason: reason.to_owned() },
+            out,
+        );
     }
 
     /// Ends a hand-off that the source withdrew.
     pub(super) fn on_cancel(&mut self, from: NodeId, id: TransferId, out: &mut Outbox) {
-        self.discard(HandOffKey { from, id }, "the move was cancelled", out);
+        self.cancel(HandOffKey { from, id }, "the move was cancelled", out);
     }
 
     /// Ends the incomplete hand-offs from a node that is down.
     pub(super) fn on_node_down(&mut self, node: NodeId, out: &mut Outbox) {
-        self.discard_where(
+        self.cancel_where(
             |incoming| incoming.from == node,
             "the source computer went offline",
             out,
@@ -371,12 +377,12 @@ impl IncomingHandOffs {
 
     /// Ends all incomplete hand-offs, because this node is draining or leaving.
     pub(super) fn close(&mut self, out: &mut Outbox) {
-        self.discard_where(|_| true, "the computer accepts no agents", out);
+        self.cancel_where(|_| true, "the computer accepts no agents", out);
     }
 
     /// Ends incomplete hand-offs whose source is silent.
     pub(super) fn on_timeout(&mut self, now: Now, out: &mut Outbox) {
-        self.discard_where(
+        self.cancel_where(
             |incoming| now.at.since(incoming.last_message) >= Self::SOURCE_TIMEOUT,
             "the state did not arrive in time",
             out,
@@ -393,7 +399,7 @@ impl IncomingHandOffs {
     }
 
     /// Cancels the incomplete hand-offs that match `predicate`.
-    fn discard_where(
+    fn cancel_where(
         &mut self,
         predicate: impl Fn(&IncomingHandOff) -> bool,
         reason: &str,
@@ -407,12 +413,12 @@ impl IncomingHandOffs {
             .collect();
 
         for key in keys {
-            self.discard(key, reason, out);
+            self.cancel(key, reason, out);
         }
     }
 
     /// Cancels a hand-off, unless the instance has received its whole state already.
-    fn discard(&mut self, key: HandOffKey, reason: &str, out: &mut Outbox) {
+    fn cancel(&mut self, key: HandOffKey, reason: &str, out: &mut Outbox) {
         let Some(incoming) = self.hand_offs.get(&key) else { return };
         if !incoming.awaits_state() {
             return;
@@ -420,11 +426,15 @@ impl IncomingHandOffs {
 
         out.internal_event(InternalEvent::ArrivalCancelled(incoming.name.clone(), incoming.epoch));
         self.hand_offs.remove(&key);
-        self.end(key, MigrationMessage::Failed { id: key.id, reason: reason.to_owned() }, out);
+        self.send_result(
+            key,
+            MigrationMessage::Failed { id: key.id, reason: reason.to_owned() },
+            out,
+        );
     }
 
     /// Sends the final message of a hand-off, and remembers it for later status requests.
-    fn end(&mut self, key: HandOffKey, final_message: MigrationMessage, out: &mut Outbox) {
+    fn send_result(&mut self, key: HandOffKey, final_message: MigrationMessage, out: &mut Outbox) {
         send(key.from, final_message.clone(), out);
 
         self.ended.push_back((key, final_message));

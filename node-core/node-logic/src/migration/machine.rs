@@ -2,8 +2,12 @@
 //!
 //! The node passes messages, internal events and timeouts to [`Migration`], which forwards them to
 //! its parts: hand-offs in both directions, copies of snapshots, and conflicting states. New moves
-//! start only in [`Migration::advance`]. During an *evacuation* (a drain, a graceful leave or a
-//! hand-over) the node gives up its agents and accepts none.
+//! start only in [`Migration::advance`].
+//!
+//! A *hand-off* moves one running agent to another node. During an *evacuation*, the node gives up
+//! its agents and accepts none. That happens when a user drains it, when it leaves gracefully, and
+//! in a *hand-over*, which prepares it for a sleep, a shutdown or a change of cluster. An *epoch*
+//! identifies one instance of an agent, and `is_present` means that a member is online.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -50,8 +54,11 @@ pub struct Migration {
     pinned_elsewhere: BTreeMap<Name, NodeId>,
     /// Drain, leave or hand-over in progress.
     evacuation: Option<Evacuation>,
+    /// Moves to nodes that have just become available.
     new_node_checks: NewNodeChecks,
+    /// Moves back to nodes that have recovered from an outage.
     returns: Returns,
+    /// This node's part of the rebalance plan.
     planned: PlannedMoves,
     /// Last published status.
     published: MigrationStatus,
@@ -118,14 +125,16 @@ impl Migration {
     /// Returns `true` if a hand-off is in progress, or an agent has left since this node began to
     /// drain or leave.
     ///
-    /// Both count, because this node drops an agent before the new node has published it.
+    /// A hand-off in progress counts too, because this node may have stopped its instance already,
+    /// before the new node has announced that it runs the agent.
     #[must_use]
     pub fn has_handed_off_agents(&self) -> bool {
         self.outgoing.len() > 0
             || self.evacuation.as_ref().is_some_and(Evacuation::has_moved_agents)
     }
 
-    /// Returns `true` if every live node that recently took an agent over has published it.
+    /// Returns `true` if every online node that recently took an agent from this node has announced
+    /// it in the gossip.
     #[must_use]
     pub fn all_targets_published(&self, gossip: &GossipState, membership: &Membership) -> bool {
         if self.outgoing.len() > 0 {
@@ -175,7 +184,7 @@ impl Migration {
                 self.outgoing.on_overtaken(name, view, out);
             }
             InternalEvent::RecordChanged(node, NodeRecordKey::Agent(name)) if *node != self.me => {
-                self.end_if_overtaken(*node, name, view, out);
+                self.end_if_running_at_target(*node, name, view, out);
             }
             InternalEvent::LivenessChanged(node, Liveness::Present) => {
                 self.new_node_checks.on_node_available(now, *node);
@@ -195,11 +204,12 @@ impl Migration {
         }
     }
 
-    /// Queues the state of an instance that lost its name, to be offered to the winner, unless the
-    /// state was handed off.
+    /// Handles a local instance that has lost the agent's name to an instance on `winner`, as after
+    /// a partition. Its state is queued for a merge into the winner, unless the winner already got
+    /// that state through a hand-off.
     ///
-    /// Data folders are not offered. No program can merge two of them, so their lineage decides
-    /// which one is used.
+    /// Data folders cannot be merged, so they are not offered. `data_folders` decides which is
+    /// used.
     fn on_claim_lost(&mut self, name: &Name, epoch: Epoch, winner: NodeId, view: LocalView<'_>) {
         let is_local_instance =
             status_of(view.gossip, self.me, name).is_some_and(|status| status.epoch == epoch);
@@ -217,8 +227,9 @@ impl Migration {
         self.state_conflicts.on_lost(name, epoch, winner, state);
     }
 
-    /// Ends a hand-off whose target already runs the agent, as its confirmation was lost.
-    fn end_if_overtaken(
+    /// Ends a hand-off if the gossip shows the agent running on the target. The target's own
+    /// confirmation may have been lost.
+    fn end_if_running_at_target(
         &mut self,
         node: NodeId,
         name: &Name,
@@ -249,8 +260,8 @@ impl Migration {
         self.outgoing.on_node_down(view.now, node, has_newer_snapshot, out);
     }
 
-    /// Queues a hand-off if the agent was pinned to another node. The hand-off replaces one that
-    /// was queued for an earlier pin.
+    /// Handles a change of an agent's desired state (its *intent*). If the agent is now pinned to
+    /// another node, a hand-off is queued, in place of any that was queued for an earlier pin.
     fn on_intent(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let status = status_of(view.gossip, self.me, name);
         let (Some(status), Some(desired)) = (status, desired_state(view.gossip, name)) else {
@@ -386,8 +397,9 @@ impl Migration {
             MigrationMessage::Offer { id, name, epoch, generation, cause } => {
                 let cause = cause.unwrap_or(MoveCause::Placement);
 
-                // The source waits for the trial of an update to end, but its offer may arrive
-                // before the result of the trial. Ignore the offer for now; the source repeats it.
+                // The source sends a requested move only after an update has passed its trial, but
+                // the offer can get here before that news does. Refusing would fail the move, so
+                // ignore the offer for now; the source repeats it.
                 let is_early = cause == MoveCause::Requested
                     && is_on_trial(&name, view)
                     && status_of(view.gossip, self.me, &name).is_none();
@@ -449,7 +461,7 @@ impl Migration {
         }
     }
 
-    /// Handles the report of the host that an arriving instance is ready for its state.
+    /// Handles the runner's report that an arriving instance is ready for its state.
     pub fn on_ready(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
         self.incoming.on_ready(now, name, epoch, out);
     }
@@ -480,7 +492,7 @@ impl Migration {
         self.copies.on_snapshot(name, epoch, state, view, out);
     }
 
-    /// Assigns the records of this step to write `ticket`.
+    /// Notes that the disk write `ticket` holds the snapshots stored during the current input.
     pub fn on_append(&mut self, ticket: Ticket) {
         self.copies.on_append(ticket);
     }
@@ -612,7 +624,11 @@ impl Migration {
             }
 
             if !self.outgoing.begin(now, &name, to, HandOffCause::Requested, view, out) {
-                let reason = "the other computer is offline".to_owned();
+                let reason = if view.membership.is_present(to) {
+                    "the agent was stopped, or cannot move while it runs".to_owned()
+                } else {
+                    "the other computer is offline".to_owned()
+                };
                 out.event(EventKind::HandOverFailed { name, to, reason });
             }
         }
@@ -646,13 +662,13 @@ impl Migration {
     }
 }
 
-/// Returns `true` if an instance has yet to pass the trial of an update.
+/// Returns `true` if the agent was updated, and the new version has yet to prove that it runs.
 fn is_on_trial(name: &Name, view: LocalView<'_>) -> bool {
     let Some(desired) = desired_state(view.gossip, name) else { return false };
     Update::of(view.gossip, &desired.spec.name).is_some_and(|update| update.is_on_trial(name))
 }
 
-/// Returns the scheduling setting of a node.
+/// Returns whether a node is cordoned or being drained.
 #[must_use]
 pub(crate) fn scheduling_of(view: LocalView<'_>, node: NodeId) -> Scheduling {
     match view.gossip.shared().get(&SharedKey::Scheduling(node)) {

@@ -3,7 +3,8 @@
 //! A hand-off moves a running agent from this node to a target node in three stages: the target
 //! prepares a second instance, the agent here is suspended, and its state is sent. Until the last
 //! chunk has left, this node may give up and resume the agent. After that it has to wait for the
-//! target, which may already run the agent (V1). The target side is in `incoming`.
+//! target, which may already run the agent; resuming it here could leave two instances running
+//! (invariant V1 in `migration`). The target side is in `incoming`.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -61,14 +62,14 @@ impl HandOffCause {
 pub(super) struct OutgoingHandOff {
     id: TransferId,
     pub(super) to: NodeId,
-    /// Epoch of the instance on this node.
+    /// Epoch (instance number) of the instance on this node.
     epoch: Epoch,
     pub(super) cause: HandOffCause,
     state: HandedState,
     stage: OutgoingStage,
     /// `true` once the instance on this node has ended. Only the target can have the state of the
     /// agent then.
-    is_over: bool,
+    has_instance_ended: bool,
     /// Time of the next status request to the target.
     query_at: Instant,
 }
@@ -146,8 +147,10 @@ pub(super) struct OutgoingHandOffs {
     hand_offs: BTreeMap<Name, OutgoingHandOff>,
     /// Results that `take_ended` has yet to return.
     ended: Vec<EndedHandOff>,
-    /// Expiry and agent name of each published forwarding record, the oldest first. Such a record
-    /// names the new node of an agent (V6).
+    /// Expiry and agent name of each published *forwarding record*, the oldest first.
+    ///
+    /// Other members may see an agent disappear here before they see it appear on the target. The
+    /// record tells them where it went, so that they do not start it again.
     forwarded: VecDeque<(Instant, Name)>,
 }
 
@@ -194,7 +197,7 @@ impl OutgoingHandOffs {
     }
 
     /// Returns `true` if the target may have the whole state, and may therefore run the agent. From
-    /// then on only the target can declare the hand-off failed (V1).
+    /// then on only the target can declare the hand-off failed.
     pub(super) fn may_run_at_target(&self, name: &Name) -> bool {
         self.hand_offs.get(name).is_some_and(OutgoingHandOff::may_run_at_target)
     }
@@ -205,6 +208,8 @@ impl OutgoingHandOffs {
     }
 
     /// Starts a hand-off; returns `false` if the agent does not run here or cannot be handed off.
+    ///
+    /// `true` means that `take_ended` will report the result, which may be an immediate failure.
     pub(super) fn begin(
         &mut self,
         now: Now,
@@ -253,7 +258,7 @@ impl OutgoingHandOffs {
             cause,
             state,
             stage: OutgoingStage::Preparing(now.at + timeout),
-            is_over: false,
+            has_instance_ended: false,
             query_at: now.at + Self::STATUS_INTERVAL,
         };
 
@@ -356,7 +361,8 @@ impl OutgoingHandOffs {
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Begins));
 
         if state == HandedState::Nothing {
-            // A service keeps running (V7). The empty state lets the target go ahead.
+            // A service keeps running here, so that clients see no gap. The target still waits for
+            // a state before it goes ahead, so it gets an empty one.
             let empty_state = AgentState::from(Vec::new());
             self.on_suspended(now, &name, epoch, Ok(empty_state), out);
         } else {
@@ -416,7 +422,7 @@ impl OutgoingHandOffs {
 
         // It is too late to cancel once the target may have the whole state.
         if self.may_run_at_target(name) {
-            self.mark_ended(name);
+            self.mark_instance_ended(name);
             return;
         }
 
@@ -426,10 +432,11 @@ impl OutgoingHandOffs {
         self.ended.push(EndedHandOff { name: name.clone(), cause: outgoing.cause, failure });
     }
 
-    /// Handles a later instance on another node, seen before the confirmation of the target.
+    /// Handles the news that a later instance runs on another node, when that news arrives by
+    /// gossip before the target's confirmation.
     pub(super) fn on_overtaken(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let Some(outgoing) = self.hand_offs.get(name) else { return };
-        if !outgoing.may_run_at_target() || outgoing.is_over {
+        if !outgoing.may_run_at_target() || outgoing.has_instance_ended {
             return;
         }
 
@@ -438,11 +445,11 @@ impl OutgoingHandOffs {
             let runs = status_of(view.gossip, to, name)
                 .is_some_and(|status| status.phase == AgentPhase::Running);
 
-            // A claim proves that the agent runs, but only the target's confirmation tells which
-            // version of its records contains the agent. Until those records show the agent,
-            // `u64::MAX` stands for a version that no node has received yet.
+            // The forwarding record names the version of the target's records that first shows the
+            // agent. If the target has only taken over the agent's name so far, that version is not
+            // known yet. `u64::MAX` then stands in for it, as a version that no node has received.
             let version = if runs { known_version.version } else { u64::MAX };
-            self.publish_target(
+            self.publish_forwarding_record(
                 view.now,
                 name,
                 to,
@@ -452,7 +459,7 @@ impl OutgoingHandOffs {
         }
 
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
-        self.mark_ended(name);
+        self.mark_instance_ended(name);
     }
 
     /// Withdraws the forwarding records whose lifetime has ended.
@@ -467,7 +474,7 @@ impl OutgoingHandOffs {
     }
 
     /// Publishes the new node of an agent.
-    fn publish_target(
+    fn publish_forwarding_record(
         &mut self,
         now: Now,
         name: &Name,
@@ -483,9 +490,9 @@ impl OutgoingHandOffs {
     }
 
     /// Records that the instance on this node has ended, while its hand-off awaits the target.
-    fn mark_ended(&mut self, name: &Name) {
+    fn mark_instance_ended(&mut self, name: &Name) {
         if let Some(outgoing) = self.hand_offs.get_mut(name) {
-            outgoing.is_over = true;
+            outgoing.has_instance_ended = true;
         }
     }
 
@@ -510,7 +517,8 @@ impl OutgoingHandOffs {
 
         for (name, epoch) in affected_agents {
             if self.may_run_at_target(&name) && has_newer_snapshot(&name, epoch) {
-                self.complete(now, &name, None, out);
+                let confirmed_version = None;
+                self.complete(now, &name, confirmed_version, out);
             } else {
                 self.fail(&name, "the other computer went offline".to_owned(), out);
             }
@@ -559,12 +567,12 @@ impl OutgoingHandOffs {
         out: &mut Outbox,
     ) {
         let Some(outgoing) = self.hand_offs.remove(name) else { return };
-        let OutgoingHandOff { to, epoch, cause, is_over, .. } = outgoing;
+        let OutgoingHandOff { to, epoch, cause, has_instance_ended, .. } = outgoing;
 
         if let Some(version) = version {
-            self.publish_target(now, name, to, version, out);
+            self.publish_forwarding_record(now, name, to, version, out);
         }
-        if !is_over {
+        if !has_instance_ended {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         }
 
@@ -572,13 +580,13 @@ impl OutgoingHandOffs {
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
     }
 
-    /// Ends a hand-off as failed, and resumes the agent here if it was suspended (V2).
+    /// Ends a hand-off as failed, and resumes the agent here if it was suspended.
     fn fail(&mut self, name: &Name, reason: String, out: &mut Outbox) {
         let was_state_sent = self.may_run_at_target(name);
         let Some(outgoing) = self.hand_offs.remove(name) else { return };
-        let OutgoingHandOff { id, to, epoch, cause, stage, is_over, .. } = outgoing;
+        let OutgoingHandOff { id, to, epoch, cause, stage, has_instance_ended, .. } = outgoing;
 
-        if is_over {
+        if has_instance_ended {
             // The instance here has ended: there is no agent to resume.
             self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
             return;

@@ -154,11 +154,11 @@ impl PlannedMoves {
     const MAX_CONCURRENT: usize = 4;
     /// Maximum time for an agent to start on the other node, in addition to its stop timeout.
     const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
-    /// Time for which a restarted agent stays pinned. Without it, a node that sees the pin removed
-    /// before it sees the agent running would start another instance.
+    /// How long an agent stays pinned after it is seen running on its target. Otherwise a node
+    /// could learn of the unpinning before it learns of the new instance, and would start another.
     const PROPAGATION_TIME: Duration = Duration::from_secs(2);
 
-    /// Returns the failed moves of this node, with the id of the plan.
+    /// Returns the plan's id and this node's failed moves; `None` if no move has failed.
     pub(super) fn progress(&self) -> Option<(u64, Vec<MigrationFailure>)> {
         if self.id == 0 || self.failed.is_empty() {
             return None;
@@ -290,7 +290,8 @@ impl PlannedMoves {
                 continue;
             }
 
-            if let Err(error) = context.supervision.pin_as_host(&name, None, view, out) {
+            let no_pin = None;
+            if let Err(error) = context.supervision.pin_as_host(&name, no_pin, view, out) {
                 self.on_failed(name, error.to_string());
             } else if !runs_on(to, &name, view) {
                 self.on_failed(name, "the agent did not start there in time".to_owned());

@@ -86,8 +86,9 @@ pub enum MoveState {
 pub(crate) fn scheduling_view(node: NodeId, view: LocalView<'_>) -> Option<SchedulingView> {
     let scheduling = scheduling_of(view, node);
 
-    // A node that has handed its agents over before a sleep still has `leaving` in its record. It
-    // appears as down instead of sleeping if the announcement of the sleep was lost.
+    // A node that gave up its agents before a sleep still has `leaving` in its record, but should
+    // not be shown as shutting down. `Down` counts as asleep too, because that is how a sleeping
+    // node appears if its announcement was lost.
     let is_asleep = matches!(view.membership.state(node), PeerState::Sleeping | PeerState::Down);
     let leaving = is_leaving(view, node) && !is_asleep;
     if !scheduling.cordoned && !leaving {
@@ -105,8 +106,8 @@ pub(crate) fn scheduling_view(node: NodeId, view: LocalView<'_>) -> Option<Sched
 fn drain_view(node: NodeId, deadline: Wall, view: LocalView<'_>) -> DrainView {
     let remaining = view.gossip.agents_of(node).count();
     // Progress with another deadline belongs to another drain.
-    let progress = moves_of(node, view)
-        .and_then(|moves| moves.drained.as_ref())
+    let progress = migration_status_of(node, view)
+        .and_then(|status| status.drained.as_ref())
         .filter(|progress| progress.until == deadline);
 
     DrainView {
@@ -164,7 +165,7 @@ fn move_view(
 
 /// Returns the reason why a planned move failed, as published by its source node.
 fn failure_of(plan_id: u64, planned: &PlannedMove, view: LocalView<'_>) -> Option<String> {
-    let (reported_plan_id, failures) = moves_of(planned.from, view)?.plan.as_ref()?;
+    let (reported_plan_id, failures) = migration_status_of(planned.from, view)?.plan.as_ref()?;
     if *reported_plan_id != plan_id {
         return None;
     }
@@ -178,7 +179,7 @@ fn pin_of(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
 }
 
 /// Returns the migration status that `node` has published.
-fn moves_of<'a>(node: NodeId, view: LocalView<'a>) -> Option<&'a MigrationStatus> {
+fn migration_status_of<'a>(node: NodeId, view: LocalView<'a>) -> Option<&'a MigrationStatus> {
     let value = view.gossip.record_of(node, &NodeRecordKey::Migration)?;
-    if let NodeRecord::Migration(moves) = value { Some(moves) } else { None }
+    if let NodeRecord::Migration(status) = value { Some(status) } else { None }
 }

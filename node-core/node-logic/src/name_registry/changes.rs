@@ -1,7 +1,8 @@
 //! Log of name and group changes for watchers.
 //!
-//! All watchers share one log and keep their own position, so a watcher costs no memory here, and a
-//! slow watcher gets an explicit gap (N5).
+//! A *watcher* is a client that follows these changes. All watchers read the same log and remember
+//! their own position in it, so a watcher costs no memory here. If a slow watcher asks for changes
+//! that have been dropped, it is told how many it missed (invariant N5 in `name_registry`).
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -93,12 +94,12 @@ impl RecentChanges {
 impl ChangedItem {
     fn view(&self) -> ChangeKind {
         match self {
-            Self::Registered(owner) => ChangeKind::Registered { owner: held_view(owner) },
-            Self::Updated(owner) => ChangeKind::Updated { owner: held_view(owner) },
-            Self::Removed(owner) => ChangeKind::Removed { owner: held_view(owner) },
+            Self::Registered(owner) => ChangeKind::Registered { owner: claim_view(owner) },
+            Self::Updated(owner) => ChangeKind::Updated { owner: claim_view(owner) },
+            Self::Removed(owner) => ChangeKind::Removed { owner: claim_view(owner) },
             Self::Conflict { winner, loser } => ChangeKind::Conflict {
-                winner: held_view(winner),
-                loser: held_view(loser),
+                winner: claim_view(winner),
+                loser: claim_view(loser),
                 reason: Precedence::between(&winner.claim, &loser.claim),
             },
             Self::Joined(group_member, claim) => {
@@ -111,7 +112,7 @@ impl ChangedItem {
     }
 }
 
-fn held_view(claimant: &Claimant) -> ClaimView {
+fn claim_view(claimant: &Claimant) -> ClaimView {
     let Claimant { node, claim } = claimant;
     ClaimView {
         node: *node,

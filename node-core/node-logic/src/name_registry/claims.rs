@@ -1,9 +1,14 @@
 //! Registration, metadata and release of the names of this node.
 //!
-//! These are the handlers of clients' commands. A client registers a name for the node itself or
-//! for a *holder*, a local agent with whose end the name is released. Such a claim has epoch 0,
-//! whereas the claim on an agent's own name has the epoch of the instance. Most commands complete
-//! at once; in a namespace with the backend `consensus` they continue in `lease_requests`.
+//! These are the handlers of clients' commands. A node asserts that it owns a name by writing a
+//! *claim*. A client can register a name for the node itself, or for an agent on the node. That
+//! agent is called the *holder*, and the name is released when the holder ends.
+//!
+//! The epoch tells two kinds of claims apart: a name that a client registered has epoch 0, whereas
+//! a running agent claims its own name with the epoch of its instance.
+//!
+//! Most commands complete at once. In a namespace with the backend `consensus`, the Raft group has
+//! to *grant* each name first, so the command continues in `lease_requests`.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -54,8 +59,10 @@ impl Registry {
         self.begin_command(now, ticket, ReplyForm::Names, steps, out)
     }
 
-    /// Registers one name of a batch. `new_names` collects the names that the batch adds, which
-    /// `own_count` does not include until the end of the step.
+    /// Registers one name of a batch.
+    ///
+    /// `own_count` is updated only after the whole command has been handled. So that a single batch
+    /// cannot exceed the capacity, `new_names` collects the names that the batch has added so far.
     fn register_one(
         &mut self,
         now: Now,
@@ -76,6 +83,7 @@ impl Registry {
                 return Ok(NameStep::Done);
             }
             if self.own_count + new_names.len() > Self::CAPACITY {
+                new_names.remove(&name);
                 return Err(CommandError::Full { capacity: Self::CAPACITY });
             }
         }
@@ -86,6 +94,7 @@ impl Registry {
                 None => claim_time(now, out),
             };
             let revision = self.next_revision(now.wall);
+            // If this node has just released the name, consensus may still have the old grant.
             let replaces_token = self.grants.releasing().get(&name).copied();
             return Ok(NameStep::Claim(NameClaim {
                 name,
@@ -178,6 +187,7 @@ impl Registry {
             return Err(CommandError::AgentExists { name: name.clone() });
         }
 
+        // A claim that was made without consensus can be removed without consensus.
         if self.unleased_claim(name).is_some() {
             self.erase(name, out);
             return Ok(NameStep::Done);
@@ -353,8 +363,9 @@ impl Registry {
         }
     }
 
-    /// Writes a claim of this node without consensus, to the backend of the namespace. The claim is
-    /// always replicated if it is on the name of an agent, or if its grant by consensus is pending.
+    /// Writes a claim of this node without asking consensus. The claim is replicated to the other
+    /// nodes unless its namespace has the backend `local`. An agent's own name is always
+    /// replicated.
     pub(super) fn write(&self, name: &Name, claim: NameClaimRecord, out: &mut Outbox) {
         let is_agent = claim.epoch != Epoch(0);
         self.claim_storage(name, is_agent).write(name, Some(Arc::new(claim)), out);

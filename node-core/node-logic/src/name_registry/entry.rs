@@ -1,7 +1,8 @@
 //! Claims on one name, and the rule that selects the owner.
 //!
 //! Several nodes may claim a name at once, for example on both sides of a partition. Every node
-//! ranks the claims in the same way, so all agree on the owner without a vote (N1).
+//! ranks the claims in the same way, so all agree on the owner without a vote (invariant N1 in
+//! `name_registry`).
 
 use std::{cmp::Reverse, sync::Arc};
 
@@ -67,11 +68,11 @@ impl Claims {
         };
     }
 
-    /// Returns the winning claim among the nodes for which `is_present` returns `true`.
-    pub(super) fn owner(&self, is_present: impl Fn(NodeId) -> bool) -> Option<&Claimant> {
+    /// Returns the winning claim among the nodes for which `is_live` returns `true`.
+    pub(super) fn owner(&self, is_live: impl Fn(NodeId) -> bool) -> Option<&Claimant> {
         self.as_slice()
             .iter()
-            .filter(|claimant| is_present(claimant.node))
+            .filter(|claimant| is_live(claimant.node))
             .max_by_key(|claimant| rank(claimant))
     }
 }

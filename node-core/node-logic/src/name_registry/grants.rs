@@ -16,7 +16,7 @@ use covey_types::{
     time::Instant,
 };
 
-/// Holders of the names in namespaces with the backend `consensus`.
+/// Grants of all names in namespaces with the backend `consensus`, and this node's lease.
 #[derive(Debug)]
 pub(super) struct NameGrants {
     me: NodeId,
@@ -24,8 +24,8 @@ pub(super) struct NameGrants {
     /// Index of the last applied log entry.
     index: u64,
     lease: NodeLease,
-    /// Names that this node released, with their fencing tokens, until consensus applied the
-    /// release.
+    /// Names that this node has given up, but that consensus still lists as granted to it. The
+    /// value is the fencing token of the grant to release.
     releasing: BTreeMap<Name, u64>,
 }
 
@@ -33,7 +33,7 @@ pub(super) struct NameGrants {
 #[derive(Debug, Default)]
 struct NodeLease {
     /// Id of the request for the lease; `None` if no lease is requested.
-    claim: Option<Epoch>,
+    request_id: Option<Epoch>,
     /// `None` before the lease is granted, and while it is invalid.
     granted: Option<GrantedLease>,
     /// `true` if no name was held under the lease at its last renewal.
@@ -42,8 +42,9 @@ struct NodeLease {
 
 #[derive(Clone, Copy, Debug)]
 struct GrantedLease {
+    /// Fencing token of the lease. Each grant records the token of the lease that it depends on.
     token: u64,
-    /// End of the validity on this node, which is a margin before the end of the lease.
+    /// Time at which this node stops using its names: `MARGIN` before the lease really ends.
     until: Instant,
 }
 
@@ -118,34 +119,34 @@ impl NameGrants {
 
     /// Returns `true` if the lease is requested, or granted and not over.
     pub(super) fn is_requested(&self) -> bool {
-        self.lease.claim.is_some()
+        self.lease.request_id.is_some()
     }
 
-    /// Records that a new lease has been requested with the id `claim`.
-    pub(super) fn begin_claim(&mut self, claim: Epoch) {
-        self.lease = NodeLease { claim: Some(claim), ..NodeLease::default() };
+    /// Records that a new lease has been requested.
+    pub(super) fn on_lease_requested(&mut self, request_id: Epoch) {
+        self.lease = NodeLease { request_id: Some(request_id), ..NodeLease::default() };
     }
 
-    /// Drops the lease, and returns the claim id to release it with.
-    pub(super) fn take_claim(&mut self) -> Option<Epoch> {
-        std::mem::take(&mut self.lease).claim
+    /// Forgets the lease. Returns the id of its request, which the caller needs to release it.
+    pub(super) fn forget_lease(&mut self) -> Option<Epoch> {
+        std::mem::take(&mut self.lease).request_id
     }
 
     /// Applies a lease update; returns `false` if it belongs to an earlier request.
     pub(super) fn on_lease_update(
         &mut self,
         now: Instant,
-        claim: Epoch,
+        request_id: Epoch,
         lease_update: LeaseUpdate,
     ) -> bool {
-        if self.lease.claim != Some(claim) {
+        if self.lease.request_id != Some(request_id) {
             return false;
         }
 
         match lease_update {
             LeaseUpdate::Granted { token, until } => {
                 let until = until.ago(Self::MARGIN);
-                // A grant that arrives within the margin is already unusable.
+                // A lease that arrives less than `MARGIN` before its end is already unusable.
                 self.lease.granted =
                     if now < until { Some(GrantedLease { token, until }) } else { None };
             }
@@ -154,7 +155,7 @@ impl NameGrants {
         true
     }
 
-    /// Invalidates the lease until its next renewal, because it expired or the clock was paused.
+    /// Invalidates the lease until its next renewal, because it expired or the computer has slept.
     /// Returns `true` if the lease was valid.
     pub(super) fn invalidate(&mut self) -> bool {
         self.lease.granted.take().is_some()

@@ -1,7 +1,8 @@
 //! Groups: names with several owners at once.
 //!
-//! A membership is an entry in the shard of its node, like a claim, but memberships do not exclude
-//! each other. A membership counts while its node is live, and ends with the agent it was made for.
+//! A node publishes its memberships by gossip, in the same record type as its claims on names. But
+//! whereas only one claim on a name can win, a group can have any number of members. A membership
+//! counts while its node is live. If an agent joined, the membership also ends with that agent.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -53,22 +54,22 @@ impl Groups {
     pub(super) fn members(
         &self,
         group: &Name,
-        is_present: impl Fn(NodeId) -> bool,
+        is_live: impl Fn(NodeId) -> bool,
     ) -> Vec<MemberView> {
         let Some(members) = self.groups.get(group) else { return Vec::new() };
 
         members
             .iter()
-            .filter(|(member, _)| is_present(member.node))
+            .filter(|(member, _)| is_live(member.node))
             .map(|(member, claim)| member_view(member, claim))
             .collect()
     }
 
     /// Returns every group with a live member, and the number of live members.
-    pub(super) fn sizes(&self, is_present: impl Fn(NodeId) -> bool) -> Vec<(Name, u32)> {
+    pub(super) fn sizes(&self, is_live: impl Fn(NodeId) -> bool) -> Vec<(Name, u32)> {
         let mut sizes = Vec::new();
         for (group, members) in &self.groups {
-            let live_count = members.keys().filter(|member| is_present(member.node)).count();
+            let live_count = members.keys().filter(|member| is_live(member.node)).count();
             if live_count > 0 {
                 sizes.push((group.clone(), u32::try_from(live_count).unwrap_or(u32::MAX)));
             }
@@ -136,14 +137,14 @@ impl Groups {
     pub(super) fn on_liveness_change(
         &self,
         node: NodeId,
-        present: bool,
+        is_live: bool,
         changes: &mut RecentChanges,
     ) {
         for (group, agent) in self.of(node) {
             let member = GroupMember { node, agent: agent.clone() };
             let Some(claim) = self.claim(group, &member).map(Arc::clone) else { continue };
 
-            let change = if present {
+            let change = if is_live {
                 ChangedItem::Joined(member, claim)
             } else {
                 ChangedItem::Left(member, claim)

@@ -5,6 +5,9 @@
 //! its reply when all of them are answered and applied here. *Background requests* have no client:
 //! they ask for names that were claimed under another backend, and commit releases that this node
 //! has already made locally.
+//!
+//! All names of a node depend on a single lease (see `grants`), so the node has to acquire that
+//! lease before it can claim its first name.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -39,10 +42,10 @@ pub(super) struct LeaseRequests {
     /// Reachable voters. Without a quorum, commands fail at once.
     voters: Voters,
     /// Claim requests that wait for the lease of this node.
-    queue: VecDeque<LeaseRequest>,
+    awaiting_lease: VecDeque<LeaseRequest>,
     /// Requests that wait for their response.
     in_flight: BTreeMap<Ticket, LeaseRequest>,
-    /// Requests that are sent at the end of the step.
+    /// Requests that are sent once the node has finished handling its current input.
     outgoing: Vec<(Ticket, NameLeaseCommand)>,
     /// Commands of clients that wait for consensus.
     commands: BTreeMap<Ticket, PendingCommand>,
@@ -57,6 +60,9 @@ type Positioned<T> = (usize, T);
 
 /// Name to release, and its fencing token.
 type NameRelease = (Name, u64);
+
+/// Result of a command for one of its names.
+type NameResult = Result<(), CommandError>;
 
 /// Request to consensus.
 #[derive(Clone, Debug)]
@@ -89,9 +95,9 @@ impl LeaseRequest {
 struct PendingCommand {
     form: ReplyForm,
     /// Names with their results; a result is `None` while the response of consensus is pending.
-    names: Vec<(Name, Option<Result<(), CommandError>>)>,
-    /// Index of the last log entry that changed a name of the command. The reply waits until this
-    /// node has applied that entry.
+    names: Vec<(Name, Option<NameResult>)>,
+    /// Index of the last Raft log entry that the command caused; 0 before the first response. The
+    /// reply waits until this node has applied that entry, so that the client can read its change.
     index: u64,
 }
 
@@ -122,7 +128,10 @@ impl LeaseRequests {
     const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
     fn has_background_requests(&self) -> bool {
-        self.queue.iter().chain(self.in_flight.values()).any(|request| request.origin.is_none())
+        self.awaiting_lease
+            .iter()
+            .chain(self.in_flight.values())
+            .any(|request| request.origin.is_none())
     }
 
     pub(super) fn take_answers(&mut self) -> Vec<WaitReply> {
@@ -141,31 +150,33 @@ impl Registry {
     pub fn on_lease_update(
         &mut self,
         now: Now,
-        claim: Epoch,
+        request_id: Epoch,
         lease_update: LeaseUpdate,
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
         let old_token = self.grants.token();
-        if !self.grants.on_lease_update(now.at, claim, lease_update) {
+        let is_current_request = self.grants.on_lease_update(now.at, request_id, lease_update);
+        if !is_current_request {
             return;
         }
 
+        // This node owns a granted name only under the lease with which it got the name.
         if old_token != self.grants.token() {
             self.resolve_own_names(gossip, out);
         }
 
         if self.grants.token().is_some() {
-            for request in std::mem::take(&mut self.lease_requests.queue) {
-                self.send(request, out);
+            for request in std::mem::take(&mut self.lease_requests.awaiting_lease) {
+                self.queue_outgoing(request, out);
             }
             self.send_background_requests(now, out);
             self.release_lease_if_idle(out);
         } else if !self.grants.is_requested() {
             // The lease is lost, so the claims that waited for it fail.
-            for request in std::mem::take(&mut self.lease_requests.queue) {
+            for request in std::mem::take(&mut self.lease_requests.awaiting_lease) {
                 let failure = self.unavailable_error();
-                self.finish(request, Err(failure));
+                self.record_response(request, Err(failure));
             }
             self.reply_to_finished_commands();
         }
@@ -238,7 +249,7 @@ impl Registry {
             }
         }
 
-        self.finish(request, result);
+        self.record_response(request, result);
         self.reply_to_finished_commands();
     }
 
@@ -249,8 +260,8 @@ impl Registry {
         }
     }
 
-    /// Stops trusting the grants of this node until the lease is renewed, because the clock was
-    /// paused.
+    /// Stops trusting the grants of this node until the lease is renewed. This is also needed after
+    /// a sleep: the clock was paused, so the lease may have expired unnoticed.
     pub(super) fn invalidate_grants(&mut self, gossip: &GossipState, out: &mut Outbox) {
         if self.grants.invalidate() {
             self.resolve_own_names(gossip, out);
@@ -259,8 +270,8 @@ impl Registry {
 
     /// Releases the lease and thereby all granted names.
     pub fn release_lease(&mut self, gossip: &GossipState, out: &mut Outbox) {
-        if let Some(claim) = self.grants.take_claim() {
-            out.effect(Effect::Release { lock: LockKey::names(self.me), claim });
+        if let Some(request_id) = self.grants.forget_lease() {
+            out.effect(Effect::Release { lock: LockKey::names(self.me), claim: request_id });
             self.resolve_own_names(gossip, out);
         }
     }
@@ -279,6 +290,7 @@ impl Registry {
         let mut releases = Vec::new();
 
         for (position, (name, step)) in steps.into_iter().enumerate() {
+            // The result stays `None` for a name that has to wait for consensus.
             let result = match step {
                 Ok(NameStep::Done) => Some(Ok(())),
                 Err(error) => Some(Err(error)),
@@ -326,11 +338,14 @@ impl Registry {
             return Err(no_quorum(self.lease_requests.voters));
         }
 
-        // `finish` fills in the revision from the response.
+        // The revision 0 is a placeholder, which `record_response` replaces.
         let names = vec![(name.clone(), None)];
         let command = PendingCommand { form: ReplyForm::Revision(0), names, index: 0 };
         self.lease_requests.commands.insert(ticket, command);
-        self.submit(now, LeaseRequest::new(lease_command, Some(ticket), vec![0]), out);
+
+        // The request covers the first and only name of the command.
+        let positions = vec![0];
+        self.submit(now, LeaseRequest::new(lease_command, Some(ticket), positions), out);
         Ok(())
     }
 
@@ -345,7 +360,7 @@ impl Registry {
     ) {
         for batch in split_into_batches(claims, NameClaim::size) {
             let (positions, names) = batch.into_iter().unzip();
-            // `send` fills in the token of the lease.
+            // The lease may not be granted yet, so `queue_outgoing` fills in its token later.
             let command = NameLeaseCommand::Claim { lease: 0, names };
             self.submit(now, LeaseRequest::new(command, ticket, positions), out);
         }
@@ -357,26 +372,26 @@ impl Registry {
         }
     }
 
-    /// Sends a request. A claim needs the lease of this node, so it is queued until the lease is
-    /// granted.
+    /// Queues a request for sending. A claim needs this node's lease. If there is no valid lease,
+    /// the claim is held back and the lease is requested.
     fn submit(&mut self, now: Now, request: LeaseRequest, out: &mut Outbox) {
         let is_claim = matches!(request.command, NameLeaseCommand::Claim { .. });
         if !is_claim || self.grants.token().is_some() {
-            self.send(request, out);
+            self.queue_outgoing(request, out);
             return;
         }
 
-        self.lease_requests.queue.push_back(request);
+        self.lease_requests.awaiting_lease.push_back(request);
         if !self.grants.is_requested() {
             let lock = LockKey::names(self.me);
-            let claim = out.epoch(now);
-            self.grants.begin_claim(claim);
-            out.effect(Effect::Claim { lock, claim, lease: NameGrants::LEASE });
+            let request_id = out.epoch(now);
+            self.grants.on_lease_requested(request_id);
+            out.effect(Effect::Claim { lock, claim: request_id, lease: NameGrants::LEASE });
         }
     }
 
-    /// Queues a request for the end of the step. A claim gets the token of the current lease.
-    fn send(&mut self, mut request: LeaseRequest, out: &mut Outbox) {
+    /// Queues a request for `send_lease_requests`. A claim gets the token of the current lease.
+    fn queue_outgoing(&mut self, mut request: LeaseRequest, out: &mut Outbox) {
         if let NameLeaseCommand::Claim { lease, .. } = &mut request.command
             && let Some(token) = self.grants.token()
         {
@@ -388,7 +403,9 @@ impl Registry {
         self.lease_requests.in_flight.insert(ticket, request);
     }
 
-    /// Sends the collected requests at the end of a step, after all services saw the releases.
+    /// Sends the queued requests. The node calls this after all services have reacted to the
+    /// current input, so that they have stopped using a released name before another node can get
+    /// it.
     pub fn send_lease_requests(&mut self, out: &mut Outbox) {
         for (ticket, command) in self.lease_requests.outgoing.drain(..) {
             out.effect(Effect::ProposeNameLease { ticket, command });
@@ -404,7 +421,10 @@ impl Registry {
         }
         self.lease_requests.retry_at = now.at + LeaseRequests::RETRY_INTERVAL;
 
-        // There is no command, so the positions of the names are unused and all 0.
+        // Tickets and positions serve to reply to a command, and there is no command here.
+        let no_ticket = None;
+        let unused_position = 0;
+
         let mut claims = Vec::new();
         for name in &self.ungranted {
             let Some(claim) = self.unleased_claim(name) else { continue };
@@ -417,18 +437,18 @@ impl Registry {
                 revision: claim.revision,
                 metadata: claim.metadata.clone(),
             };
-            claims.push((0, name_claim));
+            claims.push((unused_position, name_claim));
         }
 
         let mut releases = Vec::new();
         for (name, token) in self.grants.releasing() {
             // A name that is claimed again needs no release: the claim replaces the old grant.
             if !self.ungranted.contains(name) {
-                releases.push((0, (name.clone(), *token)));
+                releases.push((unused_position, (name.clone(), *token)));
             }
         }
 
-        self.submit_all(now, None, claims, releases, out);
+        self.submit_all(now, no_ticket, claims, releases, out);
     }
 
     /// Returns `true` if claims or releases remain to be sent in the background.
@@ -449,14 +469,14 @@ impl Registry {
         let holds_names = self.grants.iter().any(|(_, grant)| grant.node == self.me)
             || !self.lease_requests.in_flight.is_empty();
         if self.grants.update_idle(holds_names)
-            && let Some(claim) = self.grants.take_claim()
+            && let Some(request_id) = self.grants.forget_lease()
         {
-            out.effect(Effect::Release { lock: LockKey::names(self.me), claim });
+            out.effect(Effect::Release { lock: LockKey::names(self.me), claim: request_id });
         }
     }
 
     /// Records the response to a request in the command that caused the request.
-    fn finish(
+    fn record_response(
         &mut self,
         request: LeaseRequest,
         result: Result<NameLeaseResponse, NameCommandError>,
@@ -483,6 +503,7 @@ impl Registry {
             Err(error) => failure = Some(error),
         }
 
+        // Refusals refer to positions in the request, which may be only a part of the command.
         for (request_position, position) in positions.into_iter().enumerate() {
             let Some((name, outcome)) = command.names.get_mut(position) else { continue };
             let error = match refusals.remove(&request_position) {
@@ -589,6 +610,7 @@ fn split_into_batches<T>(
 }
 
 fn no_quorum(Voters { have, need }: Voters) -> CommandError {
+    // `need` is 0 while the Raft group is unknown, but any majority has at least one voter.
     CommandError::NoQuorum { have, need: need.max(1) }
 }
 

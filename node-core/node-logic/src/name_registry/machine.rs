@@ -2,8 +2,10 @@
 //!
 //! [`Registry`] mirrors the claims and agent statuses that nodes publish by gossip, and determines
 //! the owner of a name again whenever one of them changes. Even the claims of this node arrive that
-//! way, as internal events. A claim is *unleased* if a node made it on its own, and a *grant* if
-//! consensus decided it.
+//! way, as internal events.
+//!
+//! A *claim* is a node's assertion that it owns a name. If the Raft group has approved the claim,
+//! it is a *grant*, and lasts as long as the node's lease. All other claims are called *unleased*.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -47,11 +49,11 @@ pub struct Registry {
     /// Nodes with a losing claim on each name. Watchers already know of these conflicts.
     pub(super) conflicts: BTreeMap<Name, BTreeSet<NodeId>>,
     /// Live nodes. Only their claims can win.
-    pub(super) present: BTreeSet<NodeId>,
-    /// Names of agents that this node handed off. The new node is expected to win each name; this
-    /// node keeps its claim until the old instance ends.
+    pub(super) live_nodes: BTreeSet<NodeId>,
+    /// Agents that this node has handed off to another node. The new node is expected to win the
+    /// agent's name, but this node keeps its claim until the old instance ends.
     pub(super) handed_off: BTreeSet<Name>,
-    /// Names of this node by the agent that they are held for.
+    /// For each local agent, the names that were registered for it and are released when it ends.
     pub(super) names_by_agent: BTreeMap<Name, BTreeSet<Name>>,
     /// Backends of namespaces that are not `replicated`.
     pub(super) backends: BTreeMap<String, NameBackend>,
@@ -62,7 +64,7 @@ pub struct Registry {
     pub(super) ungranted: BTreeSet<Name>,
     /// Number of names that this node claims or was granted.
     pub(super) own_count: usize,
-    /// Greatest revision seen.
+    /// Highest metadata revision that this node has issued or seen.
     pub(super) revision: u64,
 }
 
@@ -84,7 +86,7 @@ impl Registry {
             changes: RecentChanges::default(),
             waiting_commands: WaitingCommands::default(),
             conflicts: BTreeMap::new(),
-            present: BTreeSet::from([me]),
+            live_nodes: BTreeSet::from([me]),
             handed_off: BTreeSet::new(),
             names_by_agent: BTreeMap::new(),
             backends: BTreeMap::new(),
@@ -157,13 +159,13 @@ impl Registry {
     /// Returns the live members of a group, sorted by node and agent.
     #[must_use]
     pub fn members(&self, group: &Name) -> Vec<MemberView> {
-        self.groups.members(group, |node| self.present.contains(&node))
+        self.groups.members(group, |node| self.live_nodes.contains(&node))
     }
 
     /// Returns every group with a live member, and the number of live members.
     #[must_use]
     pub fn groups(&self) -> Vec<(Name, u32)> {
-        self.groups.sizes(|node| self.present.contains(&node))
+        self.groups.sizes(|node| self.live_nodes.contains(&node))
     }
 
     /// Returns the replies to commands that waited.
@@ -231,6 +233,7 @@ impl Registry {
             InternalEvent::AgentGone(name, epoch) => {
                 self.on_agent_gone(name, *epoch, gossip, out);
             }
+            // The lease may have expired while the computer slept.
             InternalEvent::Resumed => self.invalidate_grants(gossip, out),
             _ => {}
         }
@@ -262,8 +265,8 @@ impl Registry {
             | NodeRecordKey::Snapshot(_)
             | NodeRecordKey::Data(_)
             | NodeRecordKey::Migration => {}
-            // A claim of the backend `local` is not in the node's shard, so its absence there is no
-            // removal.
+            // When a namespace switches to the backend `local`, this node stops publishing its
+            // claims there. It still holds those names, so the missing record is ignored.
             NodeRecordKey::Claim(name)
                 if origin == self.me && claim.is_none() && self.is_local_claim(name) => {}
             NodeRecordKey::Claim(name) => self.put_claim(origin, name, claim, gossip, out),
@@ -277,7 +280,7 @@ impl Registry {
                 self.resolve_owner(name, gossip, out);
             }
             NodeRecordKey::Joined(membership) => {
-                let is_live = self.present.contains(&origin);
+                let is_live = self.live_nodes.contains(&origin);
                 let member = GroupMember { node: origin, agent: membership.agent.clone() };
                 self.groups.put(&membership.group, member, claim, is_live, &mut self.changes);
             }
@@ -307,7 +310,8 @@ impl Registry {
         }
     }
 
-    /// Reconsiders the names and memberships of a node that has become live or absent (N3).
+    /// Updates the names and group memberships of a node whose liveness has changed, because they
+    /// count only while the node is live.
     fn on_liveness(
         &mut self,
         node: NodeId,
@@ -315,11 +319,11 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let present = liveness == Liveness::Present;
+        let is_live = liveness == Liveness::Present;
         let has_changed =
-            if present { self.present.insert(node) } else { self.present.remove(&node) };
+            if is_live { self.live_nodes.insert(node) } else { self.live_nodes.remove(&node) };
         if has_changed {
-            self.groups.on_liveness_change(node, present, &mut self.changes);
+            self.groups.on_liveness_change(node, is_live, &mut self.changes);
         }
 
         for (key, _) in gossip.records_of(node) {
@@ -352,7 +356,8 @@ impl Registry {
         self.write(&spec.name, claim, out);
     }
 
-    /// Releases the name of an agent that ended, and all names held for it (N3).
+    /// Cleans up after an agent that has ended: releases its own name and the names that were
+    /// registered for it, and leaves its groups.
     fn on_agent_gone(
         &mut self,
         agent: &Name,
@@ -360,6 +365,7 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
+        // The name may already belong to a later instance of the agent, which has another epoch.
         if self.claim(agent, self.me).is_none_or(|claim| claim.epoch != epoch) {
             return;
         }
@@ -392,8 +398,8 @@ impl Registry {
             self.handed_off.remove(name);
         }
 
-        // Later revisions of this node must exceed this one, even if it comes from a clock that is
-        // far ahead.
+        // Revisions are derived from the wall clock, and another node's clock may be far ahead.
+        // Remember the highest revision, so that this node's next one is higher still.
         if let Some(claim) = &claim {
             self.revision = self.revision.max(claim.revision);
         }
@@ -458,8 +464,8 @@ impl Registry {
         self.unleased_claim(name).or_else(|| self.grants.grant_of(name).map(|grant| &grant.claim))
     }
 
-    /// Returns a revision above all seen ones, so that compare-and-set never matches an earlier
-    /// registration of a name.
+    /// Returns a revision that is higher than every revision seen so far. If a name is released and
+    /// registered again, a compare-and-set with its old revision must not succeed by accident.
     pub(super) fn next_revision(&mut self, now: Wall) -> u64 {
         self.revision = (self.revision + 1).max(now.0);
         self.revision

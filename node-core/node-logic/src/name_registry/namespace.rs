@@ -1,8 +1,10 @@
 //! Namespaces: statistics, choice of backend, and cleanup.
 //!
-//! A namespace is the part of a name before the slash. A node can change only its own claims, so
-//! the commands here just write a shared value. Every node then reacts to that value in
-//! `follow_backend` or `follow_cleanup`.
+//! A namespace is the part of a name before the slash. Its *backend* decides whether claims on its
+//! names stay on one node, spread by gossip, or must be granted by consensus.
+//!
+//! A node can change only its own claims, so the commands here just write a shared value. Every
+//! node then reacts to that value in `follow_backend` or `follow_cleanup`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,6 +35,7 @@ impl Registry {
     #[must_use]
     pub fn namespaces(&self, gossip: &GossipState) -> Vec<NamespaceView> {
         let mut views: BTreeMap<&String, NamespaceView> = BTreeMap::new();
+        // A namespace whose backend was set is listed even if no node has a name in it.
         for (key, value) in gossip.shared().iter() {
             if let (SharedKey::Namespace(id), SharedValue::Namespace(backend)) = (key, value) {
                 views.insert(id, view(id, *backend, Vec::new()));
@@ -138,8 +141,8 @@ impl Registry {
             self.backends.insert(namespace.to_owned(), new_backend);
         }
 
-        // Unleased claims stay as they are; only their replication changes. The names of agents,
-        // which have an epoch, are always replicated.
+        // This node keeps the claims that it made without consensus, and only starts or stops
+        // publishing them. Agents' own names, whose epoch is not 0, are always published.
         let claimed_names: Vec<Name> =
             self.claims.keys().filter(|name| name.namespace() == namespace).cloned().collect();
         for name in &claimed_names {
@@ -161,7 +164,7 @@ impl Registry {
             .collect();
         for name in granted_names {
             if old_backend == NameBackend::Consensus {
-                self.detach_grant(&name, out);
+                self.convert_grant_to_claim(&name, out);
             }
             self.resolve_owner(&name, gossip, out);
         }
@@ -171,8 +174,9 @@ impl Registry {
         }
     }
 
-    /// Keeps a name of this node without its grant, and queues the release of the grant.
-    fn detach_grant(&mut self, name: &Name, out: &mut Outbox) {
+    /// Turns a name that consensus granted to this node into an ordinary claim, and queues the
+    /// release of the grant. The node thus keeps the name when its namespace leaves `consensus`.
+    fn convert_grant_to_claim(&mut self, name: &Name, out: &mut Outbox) {
         let Some(grant) = self.grants.get(name) else { return };
         if grant.node != self.me {
             return;
@@ -203,7 +207,8 @@ impl Registry {
         let key = SharedKey::Cleanup(namespace.to_owned());
         let Some(SharedValue::Cleanup(cleanup_time)) = gossip.shared().get(&key) else { return };
 
-        // The names of agents, which have an epoch, are released when supervision removes them.
+        // Only names that clients registered (epoch 0) are released here. An agent's own name is
+        // released when supervision removes the agent.
         let mut removed_names = BTreeSet::new();
         let granted_names = self.grants.iter().map(|(name, _)| name);
         for name in self.claims.keys().chain(granted_names) {

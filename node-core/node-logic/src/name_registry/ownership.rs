@@ -1,8 +1,8 @@
 //! Owner of a name, and notifications about changes.
 //!
 //! The registry calls `resolve_owner` after anything that may affect a name: a claim, a grant by
-//! consensus, the status of an agent, or the liveness of a node. A claim with a non-zero epoch is
-//! that of a running agent on its own name; a claim with epoch 0 was registered by a client.
+//! consensus, the status of an agent, or the liveness of a node. A running agent claims its own
+//! name with a non-zero epoch, whereas a name that a client registered has epoch 0.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -57,12 +57,12 @@ impl Registry {
             self.publish_conflicts(name, winner.as_ref().map(|winner| &winner.owner));
         }
         if let Some(winner) = &winner {
-            self.settle_own_claim(name, winner, out);
+            self.remove_own_claim_if_obsolete(name, winner, out);
         }
 
         let row = match winner {
             Some(winner) => Some(winner.into_row()),
-            None => self.idle_row(name, gossip),
+            None => self.row_from_status(name, gossip),
         };
         if row.as_ref() == self.index.row(name) {
             return;
@@ -73,14 +73,16 @@ impl Registry {
         self.publish_change(name, before, after, out);
     }
 
-    /// Returns the owner of `name`, with its fencing token if consensus granted the name. The agent
-    /// of that name takes precedence. Next is the holder of the grant, in a namespace with the
-    /// backend `consensus`. Otherwise the highest-ranking claim wins.
+    /// Returns the winning claim on `name`. In order of precedence, that is:
+    ///
+    /// 1. the claim of a running agent with that name;
+    /// 2. the claim that consensus granted, if the namespace has the backend `consensus`;
+    /// 3. the highest-ranking claim of a live node.
     fn winner(&self, name: &Name) -> Option<WinningClaim> {
         let best_claim = self
             .claims
             .get(name)
-            .and_then(|claims| claims.owner(|node| self.present.contains(&node)))
+            .and_then(|claims| claims.owner(|node| self.live_nodes.contains(&node)))
             .cloned();
         let Some(grant) = self.grants.get(name) else {
             return best_claim.map(WinningClaim::without_token);
@@ -96,24 +98,30 @@ impl Registry {
             return Some(WinningClaim { owner: grantee, token: Some(grant.token) });
         }
 
-        // Under any other backend, a remaining grant competes like an ordinary claim.
+        // The grant is left over from a time when the namespace used consensus. Until it is
+        // released, it competes like an ordinary claim.
         let is_outranked = best_claim.as_ref().is_some_and(|best| wins(best, &grantee));
-        if is_outranked || !self.present.contains(&grant.node) {
+        if is_outranked || !self.live_nodes.contains(&grant.node) {
             return best_claim.map(WinningClaim::without_token);
         }
         Some(WinningClaim::without_token(grantee))
     }
 
     /// Removes the claim of this node on `name` if it has lost, or if a grant has replaced it.
-    fn settle_own_claim(&mut self, name: &Name, winner: &WinningClaim, out: &mut Outbox) {
+    fn remove_own_claim_if_obsolete(
+        &mut self,
+        name: &Name,
+        winner: &WinningClaim,
+        out: &mut Outbox,
+    ) {
         let WinningClaim { owner, token } = winner;
         if owner.node == self.me {
             self.drop_replicated_claim(name, out);
             return;
         }
 
-        // A claim that still awaits its grant is not withdrawn, because the Raft group decides
-        // which of the competing claims wins.
+        // Until the Raft group has granted the name, the winner is only provisional. The group may
+        // still choose this node, so a claim that awaits its grant is not withdrawn.
         let is_undecided = token.is_none() && owner.claim.epoch == Epoch(0);
         if is_undecided && self.ungranted.contains(name) {
             return;
@@ -176,7 +184,7 @@ impl Registry {
 
         let mut rivals = BTreeSet::new();
         for competitor in claims.as_slice() {
-            if competitor.node == winner.node || !self.present.contains(&competitor.node) {
+            if competitor.node == winner.node || !self.live_nodes.contains(&competitor.node) {
                 continue;
             }
             rivals.insert(competitor.node);
@@ -196,8 +204,8 @@ impl Registry {
         }
     }
 
-    /// Withdraws a claim of this node that lost (N2), and publishes the winner and the reason. The
-    /// claim of an agent that was handed off ends with its instance.
+    /// Withdraws this node's claim because another claim has won, and reports the winner and the
+    /// reason. An agent that is being handed off keeps its claim until its old instance ends.
     fn withdraw_lost_claim(
         &mut self,
         name: &Name,
@@ -225,22 +233,26 @@ impl Registry {
             winner,
         });
 
-        // Nodes that have not received the claim of the new instance still need this one.
+        // During a hand-off, some nodes may not have received the new instance's claim yet. For
+        // them, the name would have no owner if the old claim were withdrawn now.
         if !is_handed_off {
             self.withdraw(name, out);
         }
     }
 
-    /// Returns an index entry for an agent that a node holds but that does not run.
-    fn idle_row(&self, name: &Name, gossip: &GossipState) -> Option<IndexEntry> {
+    /// Returns an index entry for an agent that does not run, such as one that is starting or has
+    /// failed. Such an agent has no claim, but searches should still be able to find it.
+    fn row_from_status(&self, name: &Name, gossip: &GossipState) -> Option<IndexEntry> {
         let statuses = self.statuses.get(name)?;
 
         // If several live nodes report the agent, prefer an active instance, then the latest one.
         let (node, status) = statuses
             .iter()
-            .filter(|(node, _)| self.present.contains(node))
+            .filter(|(node, _)| self.live_nodes.contains(node))
             .max_by_key(|(node, status)| (is_active(status.phase), status.epoch, **node))?;
 
+        // Every index entry needs a claim, so build one from the status. The zeros stand for what a
+        // status lacks: a revision, and the counter of the hybrid clock.
         let spec = spec_of(gossip, name);
         let claim = NameClaimRecord {
             epoch: status.epoch,

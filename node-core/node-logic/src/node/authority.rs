@@ -105,8 +105,8 @@ impl Command {
         }
     }
 
-    /// Whether a read-only node accepts the command. Such a node must still be able to hand its
-    /// agents over and to stop.
+    /// Whether the command is accepted while the node cannot write to its database. Such a node
+    /// must still be able to hand its agents over and to stop.
     fn is_allowed_when_read_only(&self) -> bool {
         matches!(self, Self::Leave | Self::Detach(_) | Self::HandOver { .. } | Self::EndHandOver)
     }
@@ -115,11 +115,11 @@ impl Command {
 impl Node {
     /// Maximum length of a node name or label, in characters: names must fit a column.
     pub const MAX_NAME_LEN: usize = 40;
-    /// Maximum number of labels: the node record contains all of them.
+    /// Maximum number of labels. All labels are sent to every member as part of the node's summary.
     pub const MAX_LABELS: usize = 32;
 
     /// Trims and validates a node name; returns `None` if the name is empty, longer than
-    /// [`Self::MAX_NAME_LEN`], or contains a line break or a different control character.
+    /// [`Self::MAX_NAME_LEN`], or contains a control character such as a line break.
     #[must_use]
     pub fn valid_name(name: &str) -> Option<&str> {
         let name = name.trim();
@@ -245,14 +245,15 @@ impl Node {
                 self.supervision.move_agent(actor, name, to, local_view!(self), &mut self.out)?;
             }
 
-            // A node that is resuming may not know yet which names were taken meanwhile.
+            // A node that has just woken up may not know yet which names were taken while it slept.
             Command::Register { .. } if self.membership.is_resuming(self.me) => {
                 self.deferred_commands.push((ticket, actor, command));
                 return Ok(None);
             }
             Command::Register { names } => {
                 self.refuse_if_draining()?;
-                return self.registry.register(now, ticket, None, names, &mut self.out);
+                let no_holder = None;
+                return self.registry.register(now, ticket, no_holder, names, &mut self.out);
             }
             Command::Name(command) => return self.on_name_command(now, ticket, actor, command),
             Command::Crdt(command) => {
@@ -363,14 +364,14 @@ impl Node {
         Ok(receipt.map(CommandOutcome::Reported))
     }
 
-    /// Starts or creates an agent, unless one of its names is registered by a node instead of an
-    /// agent.
+    /// Starts or creates an agent, unless a client has registered its name or a replica's name.
     pub(super) fn start_agent(
         &mut self,
         actor: NodeId,
         order: AgentOrder,
     ) -> Result<(), CommandError> {
         for name in order.spec.instances() {
+            // Epoch 0 marks a name that belongs to no agent.
             if let Some(owner) = self.registry.owner(&name)
                 && owner.epoch == Epoch(0)
             {
@@ -400,7 +401,8 @@ impl Node {
         Ok(())
     }
 
-    /// Calls a command handler of supervision with the current view.
+    /// Calls one of supervision's command handlers, and supplies the arguments that all of them
+    /// take.
     pub(super) fn run_supervision<T>(
         &mut self,
         actor: NodeId,
@@ -417,7 +419,8 @@ impl Node {
         handler(&self.supervision, actor, argument, view, &mut self.out)
     }
 
-    /// Removes a member for good, or a node that has left. Members admitted by the node stay.
+    /// Permanently bans `node`, which is a member or has left by itself. The members that it
+    /// admitted stay in the cluster.
     fn revoke(&mut self, now: Now, actor: NodeId, node: NodeId) -> Result<(), CommandError> {
         if node == self.me {
             return Err(CommandError::Itself);
@@ -427,7 +430,8 @@ impl Node {
         }
 
         self.out.event_by(actor, EventKind::MemberRevoked { node });
-        self.write_revocation(now, node, None);
+        let remaining_role = None;
+        self.write_revocation(now, node, remaining_role);
         self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
         Ok(())
     }
@@ -467,9 +471,11 @@ impl Node {
         // The serial number consists of eight random bytes.
         let seed = self.out.seed();
         let serial = seed.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
+        let expires = None;
         let certificate =
-            self.profile.certificate.issue(&self.key, node, role, serial, issued, None);
+            self.profile.certificate.issue(&self.key, node, role, serial, issued, expires);
 
+        // The member still has its old certificate, so a revocation limits it to the new role.
         self.write_revocation(now, node, Some(role));
         self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
         self.out.internal_event(InternalEvent::Event(

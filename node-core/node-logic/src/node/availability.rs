@@ -1,8 +1,11 @@
-//! Sightings: what this node can tell about each agent at this moment, for its availability.
+//! Sightings: this node's current opinion on whether each agent is up, and if not, why.
 //!
 //! Every node observes every agent, because a host cannot report its own failure. The nodes may
 //! therefore disagree, so each observation carries the strength of its [`Evidence`], and the
-//! strongest prevails. The shell collects [`Node::sightings`] to build the history of outages.
+//! strongest prevails. `covey-node` collects [`Node::sightings`] to build the history of outages.
+//!
+//! The *host* of an agent is the node that runs it. A node is *present* while it is alive or only
+//! suspected to be down, and *absent* otherwise.
 
 use std::time::Duration;
 
@@ -26,8 +29,8 @@ use crate::{
     },
 };
 
-/// Longest time after an exit within which a start is blamed on that exit. A longer backoff is
-/// observed directly, as the phase `BackingOff`.
+/// If an agent starts within this time after an exit, the start counts as part of the outage that
+/// the exit caused. A longer wait needs no such rule, because it shows as the phase `BackingOff`.
 const SHORT_BACKOFF: Duration = Duration::from_secs(2);
 
 /// Strength of an observation. Where nodes disagree, the later variant prevails.
@@ -39,7 +42,8 @@ pub enum Evidence {
     Reported,
     /// The observer hosts the agent.
     Own,
-    /// Corrects the host, which notices a pulled cable or a hanging program late or never.
+    /// The observer saw the failure from outside. This overrules the host's own view, because a
+    /// host notices a pulled cable or a hanging program late or never.
     Witnessed,
 }
 
@@ -93,7 +97,8 @@ pub enum Sighting {
     Unhealthy { observation: Observation, failed_for: Duration },
     /// The next seconds will tell: the host is silent, or an agent in a crash loop is seconds old.
     Doubtful {
-        /// Silent host of the only instance.
+        /// The host that has gone silent; `None` for a crash loop, or if there are several
+        /// replicas.
         silent_host: Option<NodeId>,
     },
     /// This node cannot tell.
@@ -109,8 +114,11 @@ impl Sighting {
         Self::known(evidence, ServiceState::Down(cause))
     }
 
-    /// Ranks the replicas of a service, which is as available as its best replica. An outage of all
-    /// replicas is as certain as the least certain one.
+    /// Ranks the sightings of a service's replicas; the highest one stands for the whole service.
+    ///
+    /// One working replica is enough, so `Up` ranks highest. If all replicas are down, the outage
+    /// is certain only if each failure is certain, so a witnessed failure ranks below the other
+    /// ones.
     fn rank(&self) -> u8 {
         match self {
             Self::Known(observation) | Self::Unhealthy { observation, .. } => {
@@ -138,7 +146,7 @@ impl Node {
         // A node that has lost its own network would wrongly see all other hosts as offline.
         let is_cut_off = self.membership.has_lost_witness(self.now)
             && self.members().count() > 1
-            && self.alive_members() == 1
+            && self.alive_member_count() == 1
             && !self.is_away();
         let is_awake = self.membership.state(self.me) == PeerState::Alive && !self.is_resuming();
         if !self.is_settled() || !is_awake || is_cut_off || is_leaving(self.local_view(), self.me) {
@@ -162,7 +170,7 @@ impl Node {
         sightings
     }
 
-    fn alive_members(&self) -> usize {
+    fn alive_member_count(&self) -> usize {
         self.members().filter(|(_, _, state)| *state == PeerState::Alive).count()
     }
 
@@ -186,6 +194,8 @@ impl Node {
 
         match holder {
             Some((host, status)) => self.hosted_sighting(desired, host, status, last_host),
+            // This node cannot judge if it is away from home itself, or if the agent is tied to a
+            // laptop and may be running on it elsewhere.
             None if self.is_away() || desired.travels(inputs.view) => Sighting::Unknown,
             None => self.unhosted_sighting(desired, inputs, last_host),
         }
@@ -203,7 +213,8 @@ impl Node {
         let evidence = if host == self.me { Evidence::Own } else { Evidence::Reported };
 
         if let Some(mut cause) = self.outage_cause(desired, host, status) {
-            // A takeover may begin in the same step in which the former host is lost.
+            // A takeover can begin the moment that the former host is lost, so the agent may never
+            // be seen without a host. Blame the outage on that loss rather than on the start.
             if cause == OutageCause::Starting
                 && let Some(node) = last_host
                 && !self.membership.is_present(node)
@@ -211,10 +222,12 @@ impl Node {
                 cause = self.absence_cause(node);
             }
 
-            if cause == OutageCause::Starting && self.may_attach(desired, host, status) {
+            if cause == OutageCause::Starting && self.may_be_reattaching(desired, host, status) {
                 return Sighting::Unknown;
             }
 
+            // An agent that was ended for failing its health checks has been down since the first
+            // failed check, not just since its exit.
             let has_exited_here = host == self.me && matches!(cause, OutageCause::Exit(_));
             let observation = Observation { evidence, state: ServiceState::Down(cause) };
             if is_single && has_exited_here && has_failed_check(status) {
@@ -259,7 +272,8 @@ impl Node {
             return Some(OutageCause::Fault(fault.to_owned()));
         }
 
-        let follows_exit = status.crash_epoch != Epoch(0)
+        let has_ever_crashed = status.crash_epoch != Epoch(0);
+        let follows_exit = has_ever_crashed
             && status.exit_times.last().is_some_and(|at| status.since.since(*at) < SHORT_BACKOFF);
         let has_exited =
             follows_exit || matches!(phase, AgentPhase::BackingOff | AgentPhase::Failed);
@@ -309,7 +323,8 @@ impl Node {
 
         let reasons = inputs.waiting_reasons(desired, self.supervision.may_place(inputs.view));
         let cause = match reasons.first() {
-            // The node of a stack has restarted before anybody declared it down.
+            // The stack's node has restarted before anybody declared it down. Containers survive
+            // such a restart, so they may have been serving all along.
             Some(HoldReason::Awaited(node))
                 if desired.spec.outlives_node() && self.membership.is_present(*node) =>
             {
@@ -339,9 +354,14 @@ impl Node {
         }
     }
 
-    /// Returns `true` if a stack starts together with its node, so that its containers may be
-    /// running already.
-    fn may_attach(&self, desired: &DesiredState<'_>, host: NodeId, status: &AgentStatus) -> bool {
+    /// Returns `true` if a stack is starting right after its node has started. The node may then
+    /// just be reattaching to containers that never stopped.
+    fn may_be_reattaching(
+        &self,
+        desired: &DesiredState<'_>,
+        host: NodeId,
+        status: &AgentStatus,
+    ) -> bool {
         let Some(summary) = summary_of(&self.gossip, host) else { return false };
         desired.spec.outlives_node() && status.since.since(summary.started) < MAX_SETTLE_TIME
     }
@@ -358,6 +378,8 @@ impl Node {
             return self.members().any(|(node, _, _)| self.membership.is_refusing(self.now, node));
         };
 
+        // A node that announced its stop or restart did not lose power, so its computer may be on
+        // too. The containers can then keep running until their lease ends.
         let status = status_of(&self.gossip, host, &desired.name);
         let is_announced = self.membership.state(host) == PeerState::Left
             || status.is_some_and(|status| status.lease == StackLease::Extended);

@@ -31,8 +31,8 @@ use crate::{
 };
 
 impl Node {
-    /// Number of members that record the arrival or departure of a member. One of them is likely to
-    /// survive the fault that hit the member. In a small cluster, all members record it.
+    /// Number of *witnesses*: members that record an event when another member comes or goes. With
+    /// this many, at least one is likely to survive the fault that hit that member.
     const WITNESS_COUNT: usize = 8;
 
     /// Derives the roster again after a possible change, and updates all services.
@@ -67,7 +67,8 @@ impl Node {
         }
     }
 
-    /// Passes certificates issued by other admins to the nodes that requested to join here.
+    /// Completes join requests that this node received but another admin accepted. The certificate
+    /// that the other admin issued has arrived by gossip, and pairing passes it on to the joiner.
     fn distribute_certificates(&mut self, now: Now) {
         for RequestView { node, .. } in self.pairing.requests() {
             if self.roster.role(node).is_some()
@@ -106,8 +107,8 @@ impl Node {
         requests
     }
 
-    /// Adopts a certificate that an admin issued to this node, if it is newer, or if the present
-    /// one has become void.
+    /// Switches to the certificate that the shared values hold for this node, for example after a
+    /// change of role. It must be newer than the one in use, unless that one is no longer valid.
     fn renew_certificate(&mut self, now: Now) {
         let shared_value = self.gossip.shared().get(&SharedKey::Member(self.me));
         let Some(SharedValue::Member(shared_certificate)) = shared_value else { return };
@@ -133,9 +134,10 @@ impl Node {
     /// Returns `true` if this node should record the event `kind`. Every member observes arrivals
     /// and departures, but only a few witnesses record them.
     ///
-    /// The witnesses of a node are the members with the lowest rendezvous hash of both ids (Thaler
-    /// and Ravishankar, 1998), without members that are gone. If each of a thousand members
-    /// recorded the loss of one, the cluster would store a million copies.
+    /// If each of a thousand members recorded the loss of one, the cluster would store a million
+    /// copies. So the members are ranked by a hash of their own id and the affected node's id
+    /// (rendezvous hashing; Thaler and Ravishankar, 1998). The first `WITNESS_COUNT` members that
+    /// are not gone are the witnesses.
     pub(super) fn is_witness_of(&self, kind: &EventKind) -> bool {
         let node = match kind {
             EventKind::MemberUp { node }
@@ -189,7 +191,7 @@ impl Node {
         let name = SharedValue::NodeName(summary.name.clone());
         self.share_if_changed(SharedKey::NodeName(self.me), name);
 
-        // Until the first report, the addresses of the last run remain.
+        // Right after a start, the addresses are not known yet. Keep sharing those of the last run.
         if !self.lan_addresses.is_empty() {
             let addresses = SharedValue::LanAddresses(self.lan_addresses.clone());
             self.share_if_changed(SharedKey::LanAddresses(self.me), addresses);
@@ -298,7 +300,8 @@ impl Node {
         self.gossip.on_delta(now, from, delta, &is_member, &mut self.out);
     }
 
-    /// Records the join requests in a change that its origin sent itself.
+    /// Remembers the join requests in a delta that came straight from the admin that wrote it. Only
+    /// these requests are known to be authentic; see `remote_join_requests`.
     fn record_direct_requests(&mut self, now: Now, delta: &ShardDelta) {
         for record in delta.changes.iter().filter_map(|(_, _, record)| record.as_ref()) {
             if let NodeRecord::Summary(summary) = record.known()
@@ -399,8 +402,8 @@ impl Node {
                     self.add_member(now, host_id, &host, addresses);
                 }
                 PairingOutput::Admitted { node, name, certificate } => {
-                    // The current network becomes a home only if the joiner contacted this node. A
-                    // request that another admin received may have come from another network.
+                    // Pairing marks the current network as a trusted home network, but only if the
+                    // joiner contacted this node. Another admin may have met it somewhere else.
                     if self.remote_join_request_of(node).is_none() {
                         self.add_homes();
                     }
@@ -418,7 +421,8 @@ impl Node {
                 }
                 PairingOutput::ShareInvite { id, invite } => self.share_invite(now, id, invite),
                 PairingOutput::Event(kind) => {
-                    self.out.internal_event(InternalEvent::Event(None, kind));
+                    let actor = None;
+                    self.out.internal_event(InternalEvent::Event(actor, kind));
                 }
                 PairingOutput::Reply { ticket, result } => self.replies.push((ticket, result)),
             }
@@ -445,7 +449,8 @@ impl Node {
         if self.gossip.shared().stamp(&key).is_none()
             && let Some(certificate) = self.roster.revoked().valid_part(certificate)
         {
-            // With the oldest stamp, this copy yields to any value that gossip brings later.
+            // This copy only bridges the time until gossip delivers the real entry. It gets the
+            // oldest possible timestamp, so that any other write replaces it.
             let value = SharedValue::Member(Arc::new(certificate));
             self.gossip.adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
             self.refresh_members(now);

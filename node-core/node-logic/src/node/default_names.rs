@@ -1,4 +1,4 @@
-//! Default names: of a new cluster, and of a node whose host name another member has too.
+//! Default names for new clusters, and for nodes that have the same host name.
 //!
 //! Computers that were set up alike often share a host name. The member that was admitted first
 //! keeps the name, and each later member appends a number. A name that a user chose stays as it is.
@@ -33,8 +33,8 @@ impl Node {
             }
         }
 
-        if let Some(name) = replacement(host_name, &self.profile.name, &others) {
-            // This cannot fail: the shell shortens the host name enough to leave room for a number.
+        if let Some(name) = name_after_conflict(host_name, &self.profile.name, &others) {
+            // This cannot fail: `covey-node` shortens the host name to leave room for a number.
             let _ = self.rename(self.now, &name);
         }
     }
@@ -52,7 +52,7 @@ struct OtherMember<'a> {
 }
 
 /// Returns the first free numbered name, if `own` is a default name that an older member has too.
-fn replacement(host_name: &str, own: &str, others: &[OtherMember<'_>]) -> Option<String> {
+fn name_after_conflict(host_name: &str, own: &str, others: &[OtherMember<'_>]) -> Option<String> {
     let suffix = own.strip_prefix(host_name)?;
     let is_numbered = suffix.strip_prefix('-').is_some_and(|text| text.parse::<u32>().is_ok());
     let is_default = suffix.is_empty() || is_numbered;
@@ -83,15 +83,15 @@ mod tests {
     fn later_member_takes_the_first_free_number() {
         let others = [older("pi"), older("pi-2"), newer("pi-4")];
 
-        assert_eq!(replacement("pi", "pi", &others).as_deref(), Some("pi-3"));
-        assert_eq!(replacement("pi", "pi-2", &others).as_deref(), Some("pi-3"));
+        assert_eq!(name_after_conflict("pi", "pi", &others).as_deref(), Some("pi-3"));
+        assert_eq!(name_after_conflict("pi", "pi-2", &others).as_deref(), Some("pi-3"));
     }
 
     #[test]
     fn earlier_member_and_chosen_name_stay() {
-        assert_eq!(replacement("pi", "pi", &[newer("pi")]), None);
-        assert_eq!(replacement("pi", "pi-attic", &[older("pi-attic")]), None);
-        assert_eq!(replacement("pi", "attic", &[older("attic")]), None);
+        assert_eq!(name_after_conflict("pi", "pi", &[newer("pi")]), None);
+        assert_eq!(name_after_conflict("pi", "pi-attic", &[older("pi-attic")]), None);
+        assert_eq!(name_after_conflict("pi", "attic", &[older("attic")]), None);
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! Hand-over of the agents of a node that keeps running: before a sleep or a stop, or before it
-//! leaves its cluster.
+//! Hand-over: a node moves its agents to other nodes, but keeps running itself. It does so before
+//! it sleeps, stops or leaves its cluster.
 //!
 //! A hand-over has two steps: `migration` moves the agents that another node can run, and
 //! `graceful_leave` waits until the members know where they are. The command gets its reply after
@@ -23,6 +23,7 @@ use crate::{
 pub(super) struct PendingHandOver {
     ticket: Ticket,
     reason: HandOverReason,
+    /// Time at which the command is answered even if the hand-over is incomplete.
     pub(super) until: Instant,
 }
 
@@ -42,7 +43,8 @@ impl Node {
         reason: HandOverReason,
         limit: Duration,
     ) -> Option<CommandOutcome> {
-        let is_alone = self.present() < 2;
+        let online_members = self.present();
+        let is_alone = online_members < 2;
         if self.supervision.is_leaving() || is_alone {
             return Some(CommandOutcome::Done);
         }
@@ -59,16 +61,19 @@ impl Node {
         None
     }
 
-    /// Waits for the members to learn of the agents that have left.
+    /// Begins the second step: the agents have moved, and the members have to learn where they are.
     pub(super) fn on_handed_over(&mut self, now: Now) {
         let Some(PendingHandOver { reason, until, .. }) = self.hand_over else { return };
 
         let until = match reason {
-            // The caller waits for the copies, since only the shell sees their progress.
+            // Copying the agents' data may take much longer than this. The caller waits for that
+            // itself, because the progress of a copy is not visible to the state machine.
             HandOverReason::Shutdown => now.at + GracefulLeave::TIMEOUT,
             HandOverReason::Sleep | HandOverReason::Departure => until,
         };
-        self.await_sync(now, None, until);
+        // No command waits for the node to stop, since it keeps running.
+        let stop_ticket = None;
+        self.await_sync(now, stop_ticket, until);
     }
 
     /// Ends a hand-over at its deadline.
@@ -83,7 +88,7 @@ impl Node {
     pub(super) fn finish_hand_over(&mut self) {
         let Some(PendingHandOver { ticket, reason, .. }) = self.hand_over.take() else { return };
 
-        // Stop waiting for the members, unless the wait belongs to a leave of the node.
+        // A stopping node waits for the members in the same way, and that wait must continue.
         if self.graceful_leave.as_ref().is_some_and(GracefulLeave::is_for_hand_over) {
             self.graceful_leave = None;
         }
@@ -103,7 +108,7 @@ impl Node {
 
     /// Accepts agents again after a sleep, or after a cancelled one.
     pub(super) fn end_sleep(&mut self) {
-        // A pending hand-over for another reason than the sleep continues.
+        // A hand-over for a shutdown or a departure is not affected by the end of a sleep.
         if self.hand_over.is_none_or(|pending| pending.reason == HandOverReason::Sleep) {
             self.end_hand_over();
         }

@@ -1,8 +1,8 @@
 //! Exposure: what the finder or thief of a member's disk gets.
 //!
-//! No node records all copies that a member ever stored, and the records of a member vanish with
-//! it. The lists therefore name everything that the member may hold, and mark what it is known to
-//! hold.
+//! The answer cannot be exact. No node tracks every copy that a member ever stored, and the
+//! member's own reports vanish when it is removed. The lists therefore name everything that the
+//! member may have, and mark what it is known to have.
 
 use covey_types::{
     agent::{AgentSpec, Runtime},
@@ -19,18 +19,18 @@ use crate::{
     supervision::{name_of, owner_of, versions_of},
 };
 
-/// Contents of a member's disk, and results of its rights, as far as this node can tell.
+/// What a member may have on its disk and what it has set up, as far as this node can tell.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Exposure {
     /// Name of the member.
     pub name: String,
     /// `true` if the member has been removed.
     pub is_removed: bool,
-    /// Secrets whose present value the member could read.
+    /// Secrets whose current value the member could read.
     pub secrets: Vec<SecretName>,
-    /// Agents, also removed ones, of whose data folder the member may have a copy.
+    /// Data folders that the member may have a copy of, including those of removed agents.
     pub data: Vec<HeldCopy>,
-    /// Agents of whose log the member may have a copy.
+    /// Agent logs that the member may have a copy of.
     pub logs: Vec<HeldCopy>,
     /// Agents whose specifications contain environment variables, which are not encrypted.
     pub variables: Vec<Name>,
@@ -55,10 +55,10 @@ impl Node {
         self.roster.revoked().is_revoked(node)
     }
 
-    /// Returns the exposure of a present or former member; `None` if `node` never was one.
+    /// Returns the exposure of a current or former member; `None` if `node` never was one.
     #[must_use]
     pub fn exposure(&self, node: NodeId) -> Option<Exposure> {
-        // The entry of a former member is deleted, but still has a stamp.
+        // Return early if `node` never was a member. Even a deleted entry would have a timestamp.
         self.gossip.shared().stamp(&SharedKey::Member(node))?;
         let name = match name_of(&self.gossip, node) {
             Some(name) => name.to_owned(),
@@ -98,7 +98,8 @@ impl Node {
                         exposure.variables.push(agent.clone());
                     }
 
-                    // After a failed update, the author of the previous version is the owner.
+                    // The last writer is not always the owner: after a failed update, the previous
+                    // version is in effect again, and its author owns the agent.
                     let is_own = stamp.node == node || owner_of(&self.gossip, agent) == Some(node);
                     if is_own {
                         exposure.agents.push(agent.clone());
@@ -139,14 +140,15 @@ impl Node {
         names.sort_unstable();
         names.dedup();
         for agent in names {
-            let is_certain = self.data_status(&agent).is_some_and(|status| holds(&status, node));
+            let is_certain =
+                self.data_status(&agent).is_some_and(|status| has_known_copy(&status, node));
             exposure.data.push(HeldCopy { agent, is_certain });
         }
     }
 }
 
 /// Returns `true` if `node` used the folder last, or took or stores a known snapshot.
-fn holds(status: &DataStatus, node: NodeId) -> bool {
+fn has_known_copy(status: &DataStatus, node: NodeId) -> bool {
     if status.holder == Some(node) {
         return true;
     }

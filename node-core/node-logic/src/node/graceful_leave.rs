@@ -1,9 +1,10 @@
 //! Graceful leave: waits until every member knows the new nodes of the agents, and until another
 //! member has the last snapshots of their data folders.
 //!
-//! Gossip may lose the last records of a leaving node, and after its restart no node holds them any
-//! more. A member that missed them would consider the agents lost, and start them from snapshots
-//! older than the running instances.
+//! A stopping node publishes where its agents went. Gossip may lose these last messages, and the
+//! node cannot repeat them once it has stopped. A member that missed them would consider the agents
+//! lost, and start them again from old snapshots. So before it stops, the node compares *digests*
+//! (summaries of the gossip state) with each member, which transfers whatever the member lacks.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -28,14 +29,14 @@ pub(super) struct GracefulLeave {
     pending: BTreeMap<NodeId, u8>,
     /// Time at which the leave completes even if members are still pending.
     until: Instant,
-    /// Time up to which a copy in progress postpones `until`.
-    latest: Instant,
+    /// Upper bound for `until`, which is postponed while data is still being copied.
+    hard_deadline: Instant,
 }
 
 impl GracefulLeave {
     /// Comparisons per member. Records sent during the first have arrived by the end of the second.
     const COMPARISONS: u8 = 2;
-    /// Maximum duration without a copy: five times the timeout of a lost comparison.
+    /// Longest wait if no data is being copied. It leaves time for five comparisons to time out.
     pub(super) const TIMEOUT: Duration = Duration::from_secs(5);
 
     /// Returns the time at which the leave completes, unless a copy is in progress.
@@ -54,14 +55,15 @@ impl Node {
     /// 20 Mbit/s carry some 280 MiB in this time.
     pub const COPY_TIMEOUT: Duration = Duration::from_mins(2);
 
-    /// Returns the agents that can continue on another node only after a copy of their data, which
-    /// this node is sending.
+    /// Returns the agents whose data this node is still sending to another node, and that cannot
+    /// continue there until it has arrived.
     #[must_use]
     pub fn awaited_copies(&self) -> Vec<Name> {
         let view = self.local_view();
         let mut agents = self.data.outgoing_copies(&self.supervision, view);
         agents.retain(|name| {
             let Some(desired) = desired_state(&self.gossip, name) else { return false };
+            // An agent that "travels" is tied to its laptop, and is not taken over automatically.
             let should_continue = desired.intent.run && !desired.travels(view);
 
             should_continue
@@ -109,16 +111,17 @@ impl Node {
             self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
         }
 
-        // The deadline of a hand-over is set by its caller: a sleep cannot be postponed.
-        let latest = if ticket.is_some() { now.at + Self::COPY_TIMEOUT } else { until };
-        self.graceful_leave = Some(GracefulLeave { ticket, pending, until, latest });
+        // A stop (which has a ticket) may wait longer for data to be copied. A hand-over must keep
+        // its caller's deadline, because a sleep cannot be postponed.
+        let hard_deadline = if ticket.is_some() { now.at + Self::COPY_TIMEOUT } else { until };
+        self.graceful_leave = Some(GracefulLeave { ticket, pending, until, hard_deadline });
         self.finish_leave_if_synced(now);
     }
 
     /// Records a digest comparison with `peer`.
     ///
-    /// The comparison counts only if this node has the records in which the new nodes report the
-    /// agents that they took over. The peer then has those records too.
+    /// The peer has to learn that the agents now run on their new nodes. A comparison can pass on
+    /// only what this node knows, so it counts only once those nodes' reports have arrived here.
     pub(super) fn on_leave_synced(&mut self, now: Now, peer: NodeId) {
         let Some(graceful_leave) = &mut self.graceful_leave else { return };
         let Some(remaining_comparisons) = graceful_leave.pending.get_mut(&peer) else { return };
@@ -156,7 +159,7 @@ impl Node {
         if !self.awaited_copies().is_empty()
             && let Some(leave) = &mut self.graceful_leave
         {
-            leave.until = leave.until.max(now.at + GracefulLeave::TIMEOUT).min(leave.latest);
+            leave.until = leave.until.max(now.at + GracefulLeave::TIMEOUT).min(leave.hard_deadline);
         }
 
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
@@ -170,6 +173,7 @@ impl Node {
         self.graceful_leave = None;
         match ticket {
             Some(ticket) => {
+                // This is the last chance to store events that were held back for aggregation.
                 self.events.record_waiting(now, &mut self.out);
                 self.membership.leave(&mut self.out);
                 self.replies.push((ticket, Ok(CommandOutcome::Done)));

@@ -15,7 +15,7 @@ use crate::{
     supervision::Lineage,
 };
 
-/// Number of names that a sentence lists; more are counted.
+/// Maximum number of names that a sentence lists. Beyond that, it only says how many there are.
 const MAX_NAMES: usize = 3;
 
 impl Node {
@@ -48,7 +48,7 @@ impl Node {
             }
         }
 
-        let mut sentences = exposure_sentences(&folders, nodes.len());
+        let mut sentences = missing_copy_sentences(&folders, nodes.len());
         sentences.extend(unconfirmed_sentence(problems));
         sentences.extend(unprotected_sentence(agents));
 
@@ -59,13 +59,17 @@ impl Node {
         sentences.join(" ")
     }
 
-    /// Returns the sentence that all data is protected. It names removed agents as exceptions if
-    /// their last snapshot has no second copy, because their data is no longer copied.
+    /// Returns the sentence that all data is protected.
+    ///
+    /// The data of a removed agent is kept, but is no longer copied. If its last snapshot is on
+    /// only one computer, the sentence names that agent as an exception.
     fn all_copied_sentence(&self) -> String {
         const ALL_COPIED: &str = "All data has a snapshot on a second computer";
 
         let mut names = Vec::new();
         for name in self.data.names() {
+            // The lineage is the history of all snapshots under this name. `earlier` yields the
+            // last snapshot of each data set that is no longer in use.
             let lineage = Lineage::of(name, self.local_view());
             let lacks_copy =
                 lineage.earlier().any(|tip| lineage.intact_copies(&tip.version).count() < 2);
@@ -82,7 +86,7 @@ impl Node {
         }
     }
 
-    /// Returns `true` if two present members have a current snapshot of an agent.
+    /// Returns `true` if two members that are online have a current snapshot of an agent.
     #[must_use]
     pub fn has_second_copy(&self, name: &Name) -> bool {
         Protection::of(&Lineage::of(name, self.local_view())) == Some(Protection::Copied)
@@ -99,7 +103,7 @@ impl Node {
 }
 
 /// Returns a sentence for each way in which data folders lack a second copy, the gravest first.
-fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> Vec<String> {
+fn missing_copy_sentences(folders: &[(&str, Protection)], computer_count: usize) -> Vec<String> {
     let mut sentences = Vec::new();
     for (protection, subject, predicate) in [
         (Protection::Damaged, "A snapshot", "is damaged"),
@@ -128,7 +132,7 @@ fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> 
     sentences
 }
 
-/// Names the agents of which an absent computer may have later data; `None` if there are none.
+/// Names the agents that may have newer data on an offline computer; `None` if there are none.
 fn unconfirmed_sentence(problems: &[ProblemView]) -> Option<String> {
     let mut names = Vec::new();
     for problem in problems {
@@ -182,17 +186,17 @@ fn health_line(healths: &[AgentHealth], problem_count: usize) -> String {
     };
 
     match (total, healthy, problem_count) {
-        (0, _, 0) => "No agents run".to_owned(),
+        (0, _, 0) => "No agents are running".to_owned(),
         (0, _, _) => open_problems,
         (1, 0, 0) if count(AgentHealth::Starting) == 1 => "1 agent is starting".to_owned(),
         (1, 0, _) => "1 agent is not healthy".to_owned(),
         (1, _, 0) => "1 agent is healthy".to_owned(),
-        (1, _, _) => format!("1 agent runs, but {open_problems}"),
+        (1, _, _) => format!("1 agent is running, but {open_problems}"),
         (_, 1, _) => format!("1 of {total} agents is healthy"),
         _ if healthy < total => format!("{healthy} of {total} agents are healthy"),
         (2, _, 0) => "Both agents are healthy".to_owned(),
         (_, _, 0) => format!("All {total} agents are healthy"),
-        _ => format!("{total} agents run, but {open_problems}"),
+        _ => format!("{total} agents are running, but {open_problems}"),
     }
 }
 
@@ -253,13 +257,16 @@ mod tests {
         assert_eq!(health_line(&[Healthy, Healthy, Unhealthy], 1), "2 of 3 agents are healthy");
         assert_eq!(health_line(&[Healthy, Waiting], 0), "1 of 2 agents is healthy");
         assert_eq!(health_line(&[Starting], 0), "1 agent is starting");
-        assert_eq!(health_line(&[Stopped], 0), "No agents run");
+        assert_eq!(health_line(&[Stopped], 0), "No agents are running");
     }
 
     #[test]
     fn headline_is_not_all_good_while_a_problem_is_open() {
-        assert_eq!(health_line(&[Healthy, Healthy], 1), "2 agents run, but 1 problem is open");
-        assert_eq!(health_line(&[Healthy], 2), "1 agent runs, but 2 problems are open");
+        assert_eq!(
+            health_line(&[Healthy, Healthy], 1),
+            "2 agents are running, but 1 problem is open"
+        );
+        assert_eq!(health_line(&[Healthy], 2), "1 agent is running, but 2 problems are open");
         assert_eq!(health_line(&[], 1), "1 problem is open");
     }
 

@@ -18,8 +18,8 @@ use crate::{
     supervision::{DecisionInputs, DesiredState, HoldReason, HostedAgent},
 };
 
-/// Number of restarts from which two exits within the restart window count as a crash loop. It
-/// equals the default threshold of the alert `restarts`.
+/// An agent is in a crash loop if it has restarted this often, and has exited at least twice within
+/// its restart window. The number equals the default threshold of the alert `restarts`.
 const CRASH_LOOP_RESTARTS: u32 = 3;
 /// Time after an exit in which a new instance counts as a restart rather than a move. It exceeds
 /// every backoff.
@@ -38,7 +38,8 @@ pub(super) enum CrashState {
 
 /// Returns the state of a hosted agent that has not recovered from its exits; `None` otherwise.
 pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState> {
-    // An agent that has moved brings its exit times along, but not the epoch of its last crash.
+    // An agent that has moved here brings its exit times along, but its `crash_epoch` is 0 again.
+    // Checking both keeps a move from looking like a restart after a crash.
     let has_exited = status.crash_epoch != Epoch(0)
         && status.exit_times.last().is_some_and(|end| now.since(*end) < RECENT_EXIT_WINDOW);
     let is_unstable = match status.phase {
@@ -62,8 +63,10 @@ pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState>
     if is_looping { Some(CrashState::Looping) } else { None }
 }
 
-/// Returns the lasting fault of a service of a running project. During a start, a service may crash
-/// until its database is ready, so only the start timeout counts.
+/// Returns the lasting fault of one of a running agent's containers.
+///
+/// Faults during the start are ignored, because a container may well crash until its database is
+/// ready. A start that never succeeds is caught by the start timeout.
 pub(super) fn service_fault(status: &AgentStatus) -> Option<&str> {
     if status.phase != AgentPhase::Running {
         return None;
@@ -78,8 +81,10 @@ pub(super) fn has_failed_check(status: &AgentStatus) -> bool {
 }
 
 impl Node {
-    /// Returns the health of an agent, and its reason in a few words. `hold_reasons` keep the agent
-    /// from starting, and `failure` is the exit after which no node can run it.
+    /// Returns the health of an agent, and a short note that explains it.
+    ///
+    /// `hold_reasons` tells why the agent has not started yet. `failure` is set if no node is able
+    /// to run the agent, and holds the exit that showed this.
     pub(super) fn health(
         &self,
         desired: &DesiredState<'_>,
@@ -88,8 +93,12 @@ impl Node {
         failure: Option<&AgentExit>,
     ) -> (AgentHealth, Option<String>) {
         let holder = inputs.holder(&desired.name);
-        if holder.is_some_and(|(_, status)| status.phase == AgentPhase::Finished) {
-            return noted(AgentHealth::Stopped, "finished");
+        if let Some((_, status)) = holder
+            && status.phase == AgentPhase::Finished
+        {
+            let is_clean = status.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean());
+            let note = if is_clean { "finished" } else { "exited with an error" };
+            return with_note(AgentHealth::Stopped, note);
         }
         if !desired.intent.run {
             return (AgentHealth::Stopped, None);
@@ -105,13 +114,13 @@ impl Node {
         if node != self.me && self.membership.state(node) == PeerState::Suspect {
             let has_spare = self.supervision.has_spare(&desired.name);
             let note = if has_spare { "served by a standby" } else { "does not answer" };
-            return noted(AgentHealth::Waiting, note);
+            return with_note(AgentHealth::Waiting, note);
         }
         if status.phase != AgentPhase::Starting && self.lacks_engine(desired.spec, node) {
-            return noted(AgentHealth::Unhealthy, "has lost its container engine");
+            return with_note(AgentHealth::Unhealthy, "has lost its container engine");
         }
         if service_fault(status).is_some() {
-            return noted(AgentHealth::Unhealthy, "has a failing service");
+            return with_note(AgentHealth::Unhealthy, "has a failing service");
         }
 
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
@@ -121,27 +130,27 @@ impl Node {
         }
     }
 
-    /// Returns the health of an agent that should run, but that no present node reports.
+    /// Returns the health of an agent that should run, but that no online node hosts.
     fn unhosted_health(
         &self,
         desired: &DesiredState<'_>,
         hold_reasons: &[HoldReason],
         failure: Option<&AgentExit>,
     ) -> (AgentHealth, Option<String>) {
-        // A computer that is away from home cannot tell whether the agent runs there.
+        // A laptop that is away from home cannot tell whether the agent runs at home.
         if self.is_away() {
-            return noted(AgentHealth::Waiting, "out of reach");
+            return with_note(AgentHealth::Waiting, "out of reach");
         }
 
         if failure.is_some() {
             let lacks_secret = self.unset_secret(desired).is_some();
             let note = if lacks_secret { "needs a secret" } else { "cannot start" };
-            return noted(AgentHealth::Unhealthy, note);
+            return with_note(AgentHealth::Unhealthy, note);
         }
 
         match hold_reasons {
             [HoldReason::Starts(_)] => (AgentHealth::Starting, None),
-            _ => noted(AgentHealth::Waiting, "waits to start"),
+            _ => with_note(AgentHealth::Waiting, "waits to start"),
         }
     }
 
@@ -154,7 +163,7 @@ impl Node {
     }
 }
 
-fn noted(health: AgentHealth, note: &str) -> (AgentHealth, Option<String>) {
+fn with_note(health: AgentHealth, note: &str) -> (AgentHealth, Option<String>) {
     (health, Some(note.to_owned()))
 }
 

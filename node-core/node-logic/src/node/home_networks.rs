@@ -1,9 +1,12 @@
 //! Home networks of a node, and portable computers that are away from them.
 //!
-//! A network is a home network if the node was created or paired there, if a person marked it, or
-//! if a member is in it too and one of the two is a fixed computer. Agents are served only to home
-//! networks. A portable computer is away from its arrival in another network until its return to a
-//! home network. Having no network at all changes neither state.
+//! A laptop must not offer its agents to the other guests of a café, so agents are served only to
+//! *home networks*. A network becomes a home if the node was created or paired there, if a person
+//! marks it, or if the node meets another member there and at least one of the two is not portable.
+//!
+//! A portable computer is *away* from the moment it joins another network until it is back in a
+//! home network. While it has no network at all, it keeps its last state. All of this is stored in
+//! the node's profile, as `Whereabouts`.
 
 use covey_types::{agent::Port, alert::Subject, ids::NodeId, network::NetworkId};
 
@@ -58,6 +61,7 @@ impl Whereabouts {
         if networks.iter().any(|network| self.is_home(network)) {
             Location::Home
         } else if networks.iter().all(|network| self.may_be_home(network)) {
+            // This includes having no network at all.
             Location::Unknown
         } else {
             Location::Foreign
@@ -113,7 +117,7 @@ impl Node {
         }
     }
 
-    /// Returns the current networks that this node shares with a present member, unless both
+    /// Returns the current networks that this node shares with an online member, unless both
     /// computers are portable.
     ///
     /// A member behind a tunnel does not count even in the same subnet, because it reports another
@@ -181,8 +185,9 @@ impl Node {
         self.relocate(|whereabouts, _| whereabouts.portable = portable);
     }
 
-    /// Applies `change` to the whereabouts, passing it the current networks. Then updates the away
-    /// state, the stored profile, the admitted networks and the summary.
+    /// Lets `change` edit the whereabouts, given the current networks, and applies the
+    /// consequences: decides whether this computer is away, stores the profile, updates the
+    /// networks to which agents are served, and informs the members.
     pub(super) fn relocate(&mut self, change: impl FnOnce(&mut Whereabouts, &[NetworkId])) {
         let old_whereabouts = self.profile.whereabouts.clone();
         change(&mut self.profile.whereabouts, &self.networks);
@@ -202,6 +207,7 @@ impl Node {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
 
+        // Which agents this computer may run depends on whether it is away.
         if whereabouts.away_since != old_whereabouts.away_since {
             self.supervision.schedule_all_evaluations(&self.gossip);
         }
@@ -223,7 +229,8 @@ impl Node {
         Some(NetworkView { name: network.to_string(), home: home.is_some() })
     }
 
-    /// Returns the problem of a fixed computer whose agents are closed to an unknown network.
+    /// Returns a problem if this computer does not serve its agents to the LAN because it does not
+    /// recognize the network, for example after the router was replaced.
     pub(super) fn network_problem(&self) -> Option<ProblemView> {
         let network = self.network_view()?;
         if network.home || self.is_away() {
@@ -239,7 +246,7 @@ impl Node {
             return None;
         }
 
-        let text = "Unknown network: agents are closed to its devices";
+        let text = "Unknown network: its devices can't open your agents";
         let detail = format!(
             "If {} is your home, for example with a new router, mark it as home.",
             network.name

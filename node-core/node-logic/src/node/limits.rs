@@ -1,9 +1,10 @@
-//! Limits on members: written at a removal, a change of role or a departure, and enforced on the
-//! shared values whenever they change.
+//! Limits on the rights of members that were removed, got another role, or have left.
 //!
-//! A *limit* is a revocation by an admin, or a member's own departure. It lists the certificate
-//! links and the writes of the member that stay valid. Any other write that the member's remaining
-//! role does not permit is *void*, and the latest valid write of the same key counts instead.
+//! Such a member still has its key and its old certificate, so it could go on signing writes. A
+//! *limit* prevents that. It is either a revocation by an admin or the member's own departure, and
+//! it lists what the member has signed so far: its writes of shared values, and the *links* that it
+//! added to other members' certificate chains. These stay valid. Any other write that the member's
+//! remaining role does not permit is *void*, and the latest valid write of that key counts instead.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -30,8 +31,10 @@ impl Node {
         self.write_limit(now, node, role, self.roster.revoked().admission(node));
     }
 
-    /// Limits a former member to the role with which it is admitted again. This ends its departure,
-    /// even if the departure has not reached this node yet.
+    /// Limits a former member to the role with which it is admitted again.
+    ///
+    /// The admissions of a node are numbered, and a departure applies to only one of them. Raising
+    /// the number therefore cancels the old departure, even if it has not reached this node yet.
     pub(super) fn limit_readmitted(&mut self, now: Now, node: NodeId, role: Role) {
         let revoked = self.roster.revoked();
         let was_member = revoked.has_left(node)
@@ -64,13 +67,13 @@ impl Node {
         self.gossip.share(now, key, SharedValue::Left(Arc::new(departure)), &mut self.out);
     }
 
-    /// Returns the key of the departure that ends the present membership of this node.
+    /// Returns the key under which this node announces the end of its current membership.
     pub(super) fn departure_key(&self) -> SharedKey {
         SharedKey::Left(self.me, self.roster.revoked().admission(self.me))
     }
 
-    /// Writes the tombstone for the certificate of a member that has left. The few members that
-    /// record the departure as its witnesses do this, because all admins may be asleep.
+    /// Marks the certificate of a member that has left as deleted. All admins may be asleep, so
+    /// this is done by the same few members that record the departure in the event log.
     pub(super) fn record_departure(&mut self, now: Now, node: NodeId) {
         let key = SharedKey::Member(node);
         if self.roster.revoked().has_left(node)
@@ -82,7 +85,7 @@ impl Node {
     }
 
     /// Returns the links that `issuer` signed in valid certificates. The certificates of members
-    /// that have left count too, because the values of these members depend on them.
+    /// that have left count too: without them, what these members once wrote would become void.
     fn links_signed_by(&self, issuer: NodeId) -> BTreeSet<LinkId> {
         let certificates = self.gossip.shared().iter().filter_map(|entry| match entry {
             (SharedKey::Member(_), SharedValue::Member(certificate)) => Some(&**certificate),
@@ -107,10 +110,11 @@ impl Node {
             .collect()
     }
 
-    /// Enforces the limits if the step from `old_roster` may have changed which writes are valid,
-    /// and stops the agents that void writes had started.
+    /// Checks the shared values again if the roster has changed in a way that affects which writes
+    /// are valid, and stops the agents that void writes had started.
     ///
-    /// A lower role alone changes nothing yet: its limit follows, and names the writes that stay.
+    /// A demotion alone does not trigger the check. Its limit may still be on the way, and only the
+    /// limit tells which of the member's earlier writes stay valid.
     pub(super) fn on_limits(&mut self, now: Now, old_roster: &Roster) {
         let have_limits_changed = old_roster.revoked() != self.roster.revoked();
         let has_higher_role =
@@ -119,7 +123,7 @@ impl Node {
         // A higher role can make a void write valid again.
         if have_limits_changed || (has_higher_role && self.gossip.shared().has_void_writes()) {
             for (key, value) in self.enforce_limits(now) {
-                self.release_agent(&key, value.known());
+                self.stop_voided_agent(&key, value.known());
             }
         }
     }
@@ -127,21 +131,23 @@ impl Node {
     /// Replaces each void write with the latest valid one, and returns the void values other than
     /// certificates and limits.
     pub(super) fn enforce_limits(&mut self, now: Now) -> Vec<(SharedKey, SharedValue)> {
-        // Certificates and limits decide about each other, so they are reviewed until they are
-        // stable. Every round but the last deletes a limit, so the loop ends.
+        // A limit can void a certificate, which in turn can void the limits that its holder wrote.
+        // So both are checked until nothing changes. Every round but the last deletes a limit, so
+        // the loop ends.
         loop {
-            self.review(now, |key| matches!(key, SharedKey::Member(_)));
-            let void_limits = self.review(now, SharedKey::is_limit);
+            self.revalidate_writes(now, |key| matches!(key, SharedKey::Member(_)));
+            let void_limits = self.revalidate_writes(now, SharedKey::is_limit);
             if void_limits.is_empty() {
                 break;
             }
         }
 
-        self.review(now, |key| !key.is_membership())
+        self.revalidate_writes(now, |key| !key.is_membership())
     }
 
-    /// Reviews the keys that `select` picks, derives the roster again, and returns the void values.
-    fn review(
+    /// Checks the writes of the keys that `select` picks, and derives the roster again. Returns the
+    /// values that have become void.
+    fn revalidate_writes(
         &mut self,
         now: Now,
         select: fn(&SharedKey) -> bool,
@@ -161,9 +167,9 @@ impl Node {
         void_values
     }
 
-    /// Stops the local instances of an agent whose specification or intent has become void. If the
-    /// writes that count again want the agent to run, it is placed as they describe.
-    fn release_agent(&mut self, key: &SharedKey, void_value: &SharedValue) {
+    /// Stops the local instances of an agent whose specification or intent has become void. If an
+    /// earlier, valid version says that the agent should run, it is then started from that version.
+    fn stop_voided_agent(&mut self, key: &SharedKey, void_value: &SharedValue) {
         let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
         let void_spec = if let SharedValue::Spec(spec) = void_value { Some(spec) } else { None };
         let valid_spec = spec_of(&self.gossip, name);

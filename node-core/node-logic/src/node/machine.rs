@@ -49,13 +49,14 @@ use crate::{
     supervision::{Supervision, summary_of},
 };
 
-/// Interval between two load publications in the whole cluster.
+/// Average time between two load reports in the whole cluster, which allows fifty per second.
 ///
-/// Each node multiplies it by the number of members. At fifty publications per second, each of a
-/// hundred members publishes every two seconds, which is as often as loads are sampled.
+/// Each node waits this long times the number of members. With a hundred members, each one reports
+/// every two seconds, which is as often as the load is sampled.
 const LOAD_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Borrows the tables of a node, and leaves its remaining fields free.
+/// Builds a `LocalView` of a node. This is a macro because a method would borrow the whole node,
+/// and callers need to borrow other fields mutably at the same time.
 macro_rules! local_view {
     ($node:expr) => {
         crate::supervision::LocalView {
@@ -68,7 +69,7 @@ macro_rules! local_view {
 }
 pub(super) use local_view;
 
-/// Borrows the inputs of migration decisions, and leaves the remaining fields of the node free.
+/// Builds a `MigrationContext`; a macro for the same reason as `local_view!`.
 macro_rules! migration_context {
     ($node:expr) => {
         crate::migration::MigrationContext {
@@ -100,9 +101,9 @@ pub struct Node {
     /// Earliest time of the next published load.
     load_due: Instant,
 
-    /// Listening addresses of the fabric.
+    /// Listening addresses of the *fabric*, the network that only members may use.
     pub(super) addresses: Vec<String>,
-    /// Listening addresses of the lobby.
+    /// Listening addresses of the *lobby*, the open network through which new nodes join.
     pub(super) lobby: Vec<String>,
     /// LAN addresses; empty before the first report.
     pub(super) lan_addresses: Vec<LanAddress>,
@@ -124,7 +125,7 @@ pub struct Node {
     /// Values of this node and its agents that are beyond their thresholds.
     pub(super) breaches: Vec<Breach>,
     pub(super) deliveries: Deliveries,
-    /// Problems that the shell detects and reports to this state machine.
+    /// Problems that the *shell*, the I/O code around this state machine, has detected.
     pub(super) shell_problems: Vec<ProblemView>,
     pub(super) problem_watch: ProblemWatch,
     secrets: Secrets,
@@ -149,7 +150,7 @@ pub struct Node {
     /// Replies to the commands that were completed in the current step.
     pub(super) replies: Vec<Reply>,
     /// Replies held back until their records are durable, by the ticket of the append.
-    unsynced: BTreeMap<Ticket, Vec<Reply>>,
+    replies_awaiting_disk: BTreeMap<Ticket, Vec<Reply>>,
 
     /// Command that requested the graceful leave.
     pub(super) leaving: Option<Ticket>,
@@ -157,12 +158,14 @@ pub struct Node {
     pub(super) hand_over: Option<PendingHandOver>,
     /// Join requests last published to the other admins.
     pub(super) published_requests: Vec<RequestView>,
-    /// Join requests that each admin reported itself. Forwarded node records are not signed,
-    /// so a member could put its own key beside the code of a request.
+    /// Join requests that each admin has sent directly to this node. Only these are trusted: a
+    /// forwarded record is not signed, so the forwarder could replace the joiner's key with its
+    /// own.
     pub(super) direct_requests: BTreeMap<NodeId, Vec<RequestView>>,
     /// Set while this node is about to leave its cluster.
     pub(super) departure: Option<PendingDeparture>,
-    /// Claims deferred until this node has synchronized after a resume, with their actors.
+    /// Name registrations that wait until this node has caught up after a sleep, each with the
+    /// member that issued it.
     pub(super) deferred_commands: Vec<(Ticket, NodeId, Command)>,
 }
 
@@ -313,7 +316,8 @@ impl Node {
         self.finish(now);
     }
 
-    /// Stores a state that an agent exported, unless a restart was requested for that instance.
+    /// Stores the state that an agent has exported. If a user has asked for a clean restart of that
+    /// instance, the state is dropped, because the next instance is meant to start without it.
     fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
         if !self.supervision.is_restart_requested(name, epoch) {
             let view = local_view!(self);
@@ -407,6 +411,7 @@ impl Node {
 
         match message {
             Message::Detector(detector_message) => {
+                // If the message shows that a node has restarted, its earlier records are obsolete.
                 if let Some((node, incarnation)) = detector_message.incarnation(from) {
                     self.gossip.fence_incarnation(node, incarnation, &mut self.out);
                 }
@@ -425,6 +430,7 @@ impl Node {
                 self.events.on_event_request(from, origin, first, &mut self.out);
             }
             Message::Repair(repair) => {
+                // A digest also tells which events the peer has, so the event store reads it too.
                 if let SyncMessage::Compare { digest, .. } | SyncMessage::Lack(digest) = &repair {
                     self.events.on_digest(now, from, digest, &mut self.out);
                 }
@@ -485,14 +491,14 @@ impl Node {
             self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
         }
 
-        for (command, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
+        for (command, result) in self.replies_awaiting_disk.remove(&ticket).unwrap_or_default() {
             self.out.effect(Effect::Reply { ticket: command, result });
         }
     }
 
     /// Fails the commands that waited for this append, and makes the node read-only.
     fn on_append_failed(&mut self, ticket: Ticket, reason: String) {
-        for (command, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
+        for (command, result) in self.replies_awaiting_disk.remove(&ticket).unwrap_or_default() {
             // A command that had failed already keeps its own error.
             let error = match result {
                 Ok(_) => CommandError::ReadOnly { reason: reason.clone() },

@@ -80,18 +80,31 @@ impl Node {
         Ok(Some(CommandOutcome::Done))
     }
 
-    /// Handles the update of a lease requested by this node.
+    /// Passes a lease update to the service that requested the lease: the registry for this node's
+    /// names, or supervision for an exclusive agent.
     pub(super) fn on_lease_update(
         &mut self,
         now: Now,
         lock: &LockKey,
-        claim: Epoch,
+        request_id: Epoch,
         lease_update: LeaseUpdate,
     ) {
         if lock.kind == LockKind::Names {
-            self.registry.on_lease_update(now, claim, lease_update, &self.gossip, &mut self.out);
+            self.registry.on_lease_update(
+                now,
+                request_id,
+                lease_update,
+                &self.gossip,
+                &mut self.out,
+            );
         } else {
-            self.supervision.on_lease_update(now, &lock.name, claim, lease_update, &mut self.out);
+            self.supervision.on_lease_update(
+                now,
+                &lock.name,
+                request_id,
+                lease_update,
+                &mut self.out,
+            );
         }
     }
 

@@ -4,6 +4,9 @@
 //! stored: it is computed on every request, so a problem disappears with its cause. This module
 //! assembles the list and detects the problems of members. Its submodules detect the other kinds,
 //! and turn lasting problems into alerts and notifications.
+//!
+//! Some problems, such as a full disk, cannot be seen from inside the state machine. The *shell*
+//! (`covey-node`, which does the I/O) detects those and passes them in.
 
 mod addresses;
 mod agents;
@@ -25,8 +28,8 @@ use crate::{
     problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
 };
 
-/// Time after the loss of the only voter in which no lost majority is reported. Within this time
-/// the shell reports that the survivor continues alone.
+/// Time for which a lost majority is not reported after the Raft group's only voter was lost. In a
+/// cluster of two, the survivor can continue alone, and the shell needs a moment to report that.
 const SURVIVOR_GRACE_MS: u64 = 5_000;
 
 impl Node {
@@ -93,8 +96,8 @@ impl Node {
         problems.extend(self.network_problem());
         problems.extend(self.delivery_problem());
 
-        // Reports the write error until the shell, a moment later, reports the fault of the disk
-        // with its path.
+        // A write has failed, but the shell has not diagnosed the disk yet. Show the raw error
+        // until the shell's more detailed problem arrives.
         if let Some(reason) = &self.read_only
             && self.disk == DiskState::Healthy
         {
@@ -116,11 +119,13 @@ impl Node {
         }
 
         let Voters { have, need } = voters;
-        if need == 1 && nodes.iter().any(|node| !node.this && self.is_just_lost(node)) {
+        let has_single_voter = need == 1;
+        if has_single_voter && nodes.iter().any(|node| !node.this && self.is_just_lost(node)) {
             return None;
         }
 
-        let text = format!("Too few computers are reachable: {have} of {need} needed");
+        let text =
+            format!("Too few computers are reachable: the cluster needs {need} and has {have}");
         let problem =
             ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
                 "Jobs, schedules, sessions and settings wait until the lost computers are back.",
@@ -154,7 +159,10 @@ impl Node {
         if nodes.len() > 1 && self.admin_count() == 1 {
             let cluster = Subject::Cluster(self.cluster());
             let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
-                .detail("Without it, no computer can join. Give another computer the role Admin.");
+                .detail(
+                    "If you lose that computer, no new computer can join. Give another \
+                    computer the role Admin.",
+                );
             problems.push(problem.remedy(Remedy::change_roles()));
         }
 
@@ -173,7 +181,7 @@ impl Node {
 
         let text = "This computer is cut off: no connection to any other";
         let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
-            .detail(format!("{advice} The data of other computers is outdated."))
+            .detail(format!("{advice} What you see about other computers is out of date."))
             .since(since)
             .remedy(Remedy::check_connection());
 
@@ -208,15 +216,16 @@ fn clock_problem(node: &NodeView) -> ProblemView {
     member_problem(ProblemKind::ClockAhead, node, text).detail(detail)
 }
 
-/// Returns the fault that a present member reports of its disk.
+/// Returns the disk fault that another member reports, if that member is online.
 fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
-    let is_present =
+    let is_online =
         matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming);
-    if node.this || !is_present {
+    if node.this || !is_online {
         return None;
     }
 
-    let see_its_status = "The status of that computer has the cause and the remedy.";
+    let see_its_status =
+        "Open Covey on that computer, or run `covey status` there, to see what to do.";
     let (fault, detail) = match node.disk {
         DiskState::Healthy => return None,
         DiskState::Filling => ("Restoring a damaged store", "Other computers send the data."),

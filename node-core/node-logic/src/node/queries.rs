@@ -1,8 +1,12 @@
 //! Views of a node, computed on request.
 //!
-//! The shell calls these methods to answer the panel and the command line. None of them changes the
-//! node or asks another member: they show the cluster as this node knows it. A member is *present*
-//! while it is alive or only suspect. The types of the views are in `view`.
+//! `covey-node` calls these methods to answer the panel and the command line. None of them changes
+//! the node or asks another member: they show the cluster as this node knows it. The types of the
+//! views are in `view`.
+//!
+//! A member is *present* if it is online, that is, alive or only suspected to be down. The
+//! *lineage* of an agent's data is the history of its snapshots on all members. The *head* is the
+//! newest snapshot overall, and the *tips* of a member are the newest ones that it stores.
 
 use std::sync::Arc;
 
@@ -304,11 +308,15 @@ impl Node {
         }
     }
 
-    /// Returns the displayed state: a member without a heartbeat since the start of this node
-    /// counts as down, unless another member saw a graceful leave.
+    /// Returns the liveness to display for a member.
+    ///
+    /// If this node has never heard from the member since it started, it can only guess that the
+    /// member is down. Another member may know better, because it saw the member leave or go to
+    /// sleep.
     fn judged_state(&self, id: NodeId) -> PeerState {
         let own_view = self.membership.reported(self.now, id);
-        if own_view == self.membership.state(id) {
+        let is_guess = own_view != self.membership.state(id);
+        if !is_guess {
             return own_view;
         }
 
@@ -417,7 +425,7 @@ impl Node {
             id: name.clone(),
             kind: spec.kind(),
             traffic: None,
-            runtime: without_contents(&spec.runtime),
+            runtime: without_file_contents(&spec.runtime),
             ports: spec.ports.clone(),
             remote_ports: if is_remote { spec.privileged_ports() } else { Vec::new() },
             capabilities: spec.capabilities.clone(),
@@ -451,7 +459,7 @@ impl Node {
         let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
 
-        // Among the copies that lead up to the head, the newest lacks the least work.
+        // Ignore copies that conflict with the head, and take the one that is least behind it.
         let snapshot = lineage
             .present()
             .filter(|(node, _)| Some(*node) != holder)
@@ -499,7 +507,7 @@ impl Node {
         stopped_services(&self.gossip, name).into_iter().collect()
     }
 
-    /// Returns the revision of the catalog that the host reported last for an agent.
+    /// Returns the revision of an agent's catalog, its list of snapshots on this node.
     #[must_use]
     pub fn catalog_revision(&self, name: &Name) -> u64 {
         self.data.revision(name)
@@ -626,7 +634,7 @@ impl Node {
         plan_view(&self.supervision, self.local_view())
     }
 
-    /// Returns the snapshot of an agent's state kept by this node.
+    /// Returns the version of the snapshot that this node keeps of an agent's state.
     #[must_use]
     pub fn snapshot_version(&self, name: &Name) -> Option<crate::records::SnapshotVersion> {
         self.migration.snapshot_version(name)
@@ -659,7 +667,7 @@ impl Node {
     }
 }
 
-/// Explains how a node rates for an agent that `holder` hosts at present.
+/// Explains how well a node suits an agent. `holder` is the node that currently hosts the agent.
 fn candidate_view(
     rating: &NodeRating,
     desired: &DesiredState<'_>,
@@ -707,7 +715,7 @@ fn displayed_state(state: PeerState) -> NodeState {
 }
 
 /// Returns a runtime for display, without the contents of its files.
-fn without_contents(runtime: &Runtime) -> Runtime {
+fn without_file_contents(runtime: &Runtime) -> Runtime {
     match runtime {
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => runtime.clone(),
         Runtime::Program(program) => {

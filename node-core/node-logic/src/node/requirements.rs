@@ -1,6 +1,6 @@
 //! Requirements of agents that this node checks beforehand, and the result of those checks.
 //!
-//! A *requirement* is a program, folder or image that an agent needs on its computer. The shell
+//! A *requirement* is a program, folder or image that an agent needs on its computer. `covey-node`
 //! checks the requirements that this module lists, and reports the unmet ones. The node publishes
 //! them, so that placement can avoid this node without trying a start here.
 
@@ -24,8 +24,8 @@ use crate::{
     },
 };
 
-/// Maximum size of the published unmet requirements, in bytes: some 150 of them, which fit into one
-/// gossip message. Further ones are found by a failed start.
+/// Maximum size of the published unmet requirements, in bytes. This is enough for about 150, and
+/// fits into one gossip message. Any further ones show up only when a start fails.
 const MAX_UNMET_LEN: usize = 32 << 10;
 
 impl Node {
@@ -36,7 +36,7 @@ impl Node {
         let mut requirements = BTreeSet::new();
         for spec in specs(&self.gossip) {
             let needed = self.open_requirements(spec);
-            if !needed.is_empty() && spec.instances().any(|name| self.is_wanted_here(&name)) {
+            if !needed.is_empty() && spec.instances().any(|name| self.should_check_agent(&name)) {
                 requirements.extend(needed);
             }
         }
@@ -49,7 +49,7 @@ impl Node {
     }
 
     /// Returns `true` if an agent should run, and this node would run it.
-    fn is_wanted_here(&self, name: &Name) -> bool {
+    fn should_check_agent(&self, name: &Name) -> bool {
         desired_state(&self.gossip, name)
             .is_some_and(|desired| desired.intent.run && self.may_check(&desired))
     }
@@ -85,6 +85,7 @@ impl Node {
     #[must_use]
     pub fn spec_to_check(&self, name: &Name, editor: NodeId) -> Option<AgentSpec> {
         let mut desired = self.desired_first_instance(name)?;
+        // Whoever edits an agent becomes its owner, so the editor's rights decide.
         desired.intent.owner = editor;
         if !self.may_check(&desired) {
             return None;
@@ -93,8 +94,10 @@ impl Node {
         Some(AgentSpec::clone(desired.spec))
     }
 
-    /// Returns `true` if this node would run the program of an agent. A check tells the cluster
-    /// whether a path exists, so it needs the same consent as a start.
+    /// Returns `true` if this node may check the requirements of an agent.
+    ///
+    /// A check reveals to the cluster whether a path exists on this computer. So the node does it
+    /// only for agents that it would also agree to run.
     pub(super) fn may_check(&self, desired: &DesiredState<'_>) -> bool {
         let Some(summary) = summary_of(&self.gossip, self.me) else { return false };
 
@@ -132,8 +135,8 @@ impl Node {
     }
 }
 
-/// Returns the notice about an agent on `host` whose requirements no other node meets. The first
-/// replica stands for all replicas.
+/// Returns a notice if no node except `host` meets the requirements of an agent. For an agent with
+/// replicas, only the first replica gets the notice.
 pub(super) fn no_failover_problem(
     desired: &DesiredState<'_>,
     host: NodeId,
@@ -150,6 +153,6 @@ pub(super) fn no_failover_problem(
     let host = inputs.candidate(host)?.title();
     let text = format!("{} can only run on {host}", desired.spec.name);
     let problem = ProblemView::new(ProblemKind::NoFailover, Subject::Agent(name.clone()), text)
-        .detail(format!("No other computer could take it over: {causes}."));
+        .detail(format!("No other computer could take over: {causes}."));
     Some(problem.remedy(Remedy::view_placement(&name)))
 }

@@ -1,8 +1,8 @@
 //! Secrets of agents: values for the agents of this node, and transfer to another cluster.
 //!
-//! A secret is stored encrypted on every member, but only its *audience* can open it. The crate's
-//! `secrets` module does the encryption. This module applies the node's private key, and retries
-//! the agents that waited for a secret.
+//! A secret is stored encrypted on every member, but only the members in its *audience* can *open*
+//! (decrypt) it. The crate's `secrets` module does the encryption. This module applies the node's
+//! private key, and retries the agents that waited for a secret.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ pub(super) struct OwnSecret {
 }
 
 impl Node {
-    /// Takes fresh randomness of the operating system for the keys of the next step.
+    /// Supplies fresh randomness from the operating system, which is mixed into new keys.
     pub fn set_entropy(&mut self, entropy: [u8; 32]) {
         self.out.set_entropy(entropy);
     }
@@ -43,10 +43,16 @@ impl Node {
     pub fn secrets(&self) -> Vec<SecretView> {
         let mut views = secrets::views(self.local_view());
         views.retain(|secret| !ProjectDocument::is_part(&secret.name));
+
+        for view in &mut views {
+            let values = self.secret_values(&view.name);
+            view.can_revert = values.is_some_and(|values| values.previous.is_some());
+        }
+
         views
     }
 
-    /// Returns the secrets that hold compose text, without their values.
+    /// Returns the internal secrets in which Covey stores compose files, without their values.
     #[must_use]
     pub fn text_parts(&self) -> Vec<SecretView> {
         let mut views = secrets::views(self.local_view());
@@ -71,7 +77,7 @@ impl Node {
         Ok(opened)
     }
 
-    /// Returns the present and the previous value of a secret; `None` if this node cannot read it.
+    /// Returns the current and the previous value of a secret; `None` if this node cannot read it.
     #[must_use]
     pub fn secret_values(&self, name: &SecretName) -> Option<SecretValues> {
         if self.local_view().secret_rights().denies_reading(name, self.me) {
@@ -107,13 +113,14 @@ impl Node {
         spec: Option<Box<AgentSpec>>,
         values: Vec<(SecretName, SecretValue)>,
     ) -> Result<(), CommandError> {
-        let Some((present, intent)) = stored_agent(&self.gossip, &name) else {
+        let Some((current_spec, intent)) = stored_agent(&self.gossip, &name) else {
             return Err(CommandError::NoAgent { name });
         };
-        let keeps_instances = spec.as_ref().is_none_or(|spec| !needs_restart(present, spec));
+        let keeps_instances = spec.as_ref().is_none_or(|spec| !needs_restart(current_spec, spec));
 
         for (secret, value) in values {
-            self.set_secret(actor, secret, value, None)?;
+            let keep_audience = None;
+            self.set_secret(actor, secret, value, keep_audience)?;
         }
         if let Some(spec) = spec {
             let order = AgentOrder::update(*spec, &self.gossip)?;
@@ -139,6 +146,7 @@ impl Node {
     pub(super) fn on_failed_start(&mut self, name: &Name, error: &str) {
         let Some(spec) = self.spec(name).cloned() else { return };
 
+        // The cause of the failure is available only as text, so compare the messages.
         for secret in &spec.secrets {
             if MissingSecret(secret.clone()).to_string() == error {
                 self.on_secret(secret);
@@ -146,7 +154,7 @@ impl Node {
         }
     }
 
-    /// Returns the problem of the secrets that a former reader could read.
+    /// Returns a problem if a member that has lost access to secrets may still know their values.
     pub(super) fn secret_problem(&self) -> Option<ProblemView> {
         let mut names = secrets::exposed(self.local_view());
         names.retain(|name| !ProjectDocument::is_part(name));
@@ -158,7 +166,7 @@ impl Node {
         };
         let subject = Subject::Cluster(self.cluster());
         let problem = ProblemView::new(ProblemKind::SecretExposed, subject, text)
-            .detail("A computer that may no longer read a value could have kept it.");
+            .detail("A computer that has lost access may still know the value. Set a new value.");
         Some(problem.remedy(Remedy::set_secret(first)))
     }
 
@@ -182,7 +190,8 @@ impl Node {
 
         for OwnSecret { name, value, audience } in imported {
             let readers = std::iter::once(self.me);
-            let values = SecretValues::after(None, value.clone());
+            let previous_values = None;
+            let values = SecretValues::after(previous_values, value.clone());
             let sealed = secrets::seal(self.me, now.wall, name, &values, readers, &mut self.out);
 
             let readers_key = SharedKey::SecretReaders(name.clone(), self.me);

@@ -1,5 +1,8 @@
 //! Succession: a member becomes an admin of a cluster whose admins are lost.
 //!
+//! A certificate is a chain of signed *links*. The *successor* claims the admin role by adding a
+//! link to its own certificate, and is a *claimant* until that claim is accepted.
+//!
 //! No node can prove that an admin is lost, so a succession counts only on the nodes whose users
 //! confirm it. The cluster keeps its id, and with it all its state. The former admins stay admins
 //! until a person removes them, and end the succession if they change the role of the successor.
@@ -40,7 +43,7 @@ impl Node {
     #[must_use]
     pub fn succession(&self) -> SuccessionView {
         SuccessionView {
-            is_possible: self.present_admin().is_none(),
+            is_possible: self.available_admin().is_none(),
             claimants: self.claimants().collect(),
             unconfirmed: self.unconfirmed_members(),
         }
@@ -75,12 +78,12 @@ impl Node {
         now: Now,
         node: NodeId,
     ) -> Result<(), SuccessionError> {
-        if let Some(admin) = self.present_admin() {
+        if let Some(admin) = self.available_admin() {
             return Err(SuccessionError::AdminPresent { admin });
         }
 
         let certificate = if node == self.me {
-            self.claim(now)?
+            self.claim_admin_role(now)?
         } else {
             match self.claim_of(node) {
                 Some(claim) if claim.verify(self.cluster(), now.wall).is_ok() => claim.clone(),
@@ -102,7 +105,7 @@ impl Node {
     }
 
     /// Gives this node a certificate that ends with a succession, and returns it.
-    fn claim(&mut self, now: Now) -> Result<Certificate, SuccessionError> {
+    fn claim_admin_role(&mut self, now: Now) -> Result<Certificate, SuccessionError> {
         if let Some(claimant) = self.claimants().find(|node| self.membership.is_present(*node)) {
             return Err(SuccessionError::AlreadyClaimed { claimant });
         }
@@ -124,8 +127,10 @@ impl Node {
         Ok(certificate)
     }
 
-    /// Writes a limit for each earlier successor that has left. The limit shows future members that
-    /// its succession was accepted, and therefore that the members it admitted are valid.
+    /// Writes a revocation for each earlier successor that has left the cluster.
+    ///
+    /// Nodes that join later have never confirmed that succession, so they would reject the members
+    /// that the successor admitted. A revocation by an admin counts as proof that it was accepted.
     fn limit_departed_successors(&mut self, now: Now) {
         let revoked = self.roster.revoked();
         let departed: Vec<NodeId> = revoked
@@ -139,9 +144,9 @@ impl Node {
         }
     }
 
-    /// Returns an admin that is reachable, which may be this node, or that still has time to
-    /// connect after the start of this node.
-    fn present_admin(&self) -> Option<NodeId> {
+    /// Returns an admin that cannot be considered lost: it is this node, it is online, or this node
+    /// has started so recently that the admin may still connect.
+    fn available_admin(&self) -> Option<NodeId> {
         self.roster.iter().filter(|(_, role)| *role == Role::Admin).map(|(node, _)| node).find(
             |node| self.membership.is_present(*node) || self.membership.is_awaited(self.now, *node),
         )
@@ -160,6 +165,7 @@ impl Node {
 
         let is_own_claim = link.node == node;
         let is_below_admin = self.roster.role(node).is_some_and(|role| role < Role::Admin);
+        // A claim refers to the member's latest revocation, and a change of role writes a new one.
         let has_lapsed = link.serial != limit_serial(shared, node);
         let is_accepted = self.roster.revoked().successions().any(|accepted| accepted == link);
         if !is_own_claim || !is_below_admin || has_lapsed || is_accepted {
@@ -174,7 +180,7 @@ impl Node {
         let mut problems = Vec::new();
         for node in nodes.iter().filter(|node| self.claim_of(node.id).is_some()) {
             let text = format!("{} has made itself an admin", node.name);
-            let detail = if self.present_admin().is_some() {
+            let detail = if self.available_admin().is_some() {
                 "That does not count here, because the cluster has an admin. On the admin, change \
                  the role of that computer, or remove it."
             } else {

@@ -32,8 +32,12 @@ impl Node {
                 let Some(to) = to else { continue };
 
                 let status = self.data_status(&name);
-                let stake = status.and_then(|status| self.stake_on(host, &name, &status, &nodes));
-                if stake.is_none() && self.has_images(&name, to) && self.has_copy(&name, host) {
+                let data_at_risk =
+                    status.and_then(|status| self.stake_on(host, &name, &status, &nodes));
+                if data_at_risk.is_none()
+                    && self.has_images(&name, to)
+                    && self.has_copy(&name, host)
+                {
                     takeovers.insert(name, to);
                 }
             }
@@ -42,8 +46,8 @@ impl Node {
         takeovers
     }
 
-    /// Returns `true` if a present member other than `host` has a current snapshot of an agent, or
-    /// if the agent has no data. A copy of the empty first folder does not count for later files.
+    /// Returns `true` if an online member other than `host` has a recent enough snapshot of an
+    /// agent, or if the agent has no data.
     pub(super) fn has_copy(&self, name: &Name, host: NodeId) -> bool {
         if self.spec(name).is_none_or(|spec| spec.data.is_none()) {
             return true;
@@ -53,15 +57,19 @@ impl Node {
         let Some(record) = lineage.record(host) else { return false };
         let Some(head) = lineage.head_version() else { return false };
         if head.is_empty() {
+            // There is nothing to copy, provided that the host has just checked that the folder is
+            // still empty.
             return !record.is_unverified;
         }
 
-        let oldest_current = record.current.as_ref().unwrap_or(&head);
+        // A copy may lag behind, but no further than the version that the host names as acceptable.
+        // A copy of the empty folder with which the agent began never counts.
+        let oldest_acceptable = record.current.as_ref().unwrap_or(&head);
         lineage
             .present()
             .filter(|(node, _)| *node != host)
             .flat_map(|(_, other)| other.intact_tips())
-            .any(|tip| !tip.version.is_empty() && tip.version.descends_from(oldest_current))
+            .any(|tip| !tip.version.is_empty() && tip.version.descends_from(oldest_acceptable))
     }
 
     /// Returns the takeover of an agent by `node`, with the newest snapshot there.

@@ -1,4 +1,4 @@
-//! Certificate authority for HTTPS as a shared value, and the record of the holders of its key.
+//! The cluster's certificate authority for HTTPS, and the list of nodes that have its private key.
 //!
 //! Every member knows the authority, but only admins get its private key. A key cannot be taken
 //! back, so the cluster records who was given it, and asks for a new authority when one of these
@@ -23,10 +23,12 @@ impl Node {
         Some(Arc::clone(authority))
     }
 
-    /// Returns the nodes that were given the key of the present authority.
+    /// Returns the nodes that were given the key of the current authority.
     #[must_use]
     pub fn tls_key_holders(&self) -> Vec<NodeId> {
         let Some(authority) = self.tls_authority() else { return Vec::new() };
+
+        // Shared values are sorted, so this range covers all nodes for this authority.
         let first = SharedKey::TlsKeyHolder(authority.id, NodeId([0; 32]));
         let last = SharedKey::TlsKeyHolder(authority.id, NodeId([u8::MAX; 32]));
 
@@ -57,17 +59,17 @@ impl Node {
         self.gossip.share(now, key, SharedValue::TlsKeyHolder, &mut self.out);
     }
 
-    /// Returns the problem of an authority whose key a former admin had.
+    /// Returns a problem if a node that has the authority's key is no longer an admin.
     pub(super) fn tls_problem(&self) -> Option<ProblemView> {
         if self.tls_key_holders().iter().all(|node| self.roster.role(*node) == Some(Role::Admin)) {
             return None;
         }
 
-        let text = "The certificate of the cluster should be replaced";
+        let text = "The cluster's certificate should be replaced";
         let subject = Subject::Cluster(self.cluster());
         let problem = ProblemView::new(ProblemKind::TlsKeyExposed, subject, text).detail(
-            "A computer that is no longer an admin had its key, and could pose as your agents and \
-             as the panel.",
+            "A computer that is no longer an admin had its key, so it could pretend to be your \
+             agents or the panel.",
         );
         Some(problem.remedy(Remedy::view_https()))
     }

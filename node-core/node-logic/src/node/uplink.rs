@@ -1,8 +1,9 @@
 //! Probes of the machine's uplink, and the evidence about absent members.
 //!
 //! When a member falls silent, either that member or this node's own network has failed. The node
-//! tells the two apart by a *witness*, usually the router, which the shell probes. `membership`
-//! weighs the evidence; this module feeds it, and passes its verdicts on.
+//! tells the two apart by a *witness*, usually the router: if that still answers, the node's own
+//! network works. `membership` weighs the evidence; this module feeds it the results of the probes,
+//! and passes its verdicts on.
 
 use covey_types::{
     ids::NodeId,
@@ -17,14 +18,14 @@ use crate::{
 };
 
 impl Node {
-    /// Returns the evidence about an absent member; `None` while the member is present.
+    /// Returns what this node knows about how a member was lost; `None` while the member is online.
     #[must_use]
     pub fn loss(&self, node: NodeId) -> Option<Loss> {
         self.membership.loss(self.now, node)
     }
 
-    /// Returns `true` if an absent member has had its time to return while this node was not cut
-    /// off.
+    /// Returns `true` if a member is still absent although it has had enough time to return. The
+    /// time counts only from the moment since which this node itself has been reachable.
     #[must_use]
     pub fn has_stayed_away(&self, node: NodeId) -> bool {
         let Some(since) = self.membership.reachable_since(self.now, node) else { return false };
@@ -42,10 +43,10 @@ impl Node {
     /// Handles the result of a probe.
     ///
     /// If the router is itself a member, it falls silent with that member and cannot witness its
-    /// loss. The link then serves as the witness.
+    /// loss. The node then relies on whether its own network link is up.
     pub(super) fn on_uplink(&mut self, now: Now, uplink: Uplink) {
         let uplink = match uplink {
-            Uplink::Replied(router) | Uplink::Silent(router) if self.is_member(router) => {
+            Uplink::Replied(router) | Uplink::Silent(router) if self.is_router_a_member(router) => {
                 Uplink::Link
             }
             Uplink::Replied(_)
@@ -60,7 +61,7 @@ impl Node {
     }
 
     /// Returns `true` if `router` is the computer of another member.
-    fn is_member(&self, router: Router) -> bool {
+    fn is_router_a_member(&self, router: Router) -> bool {
         self.roster.iter().any(|(node, _)| node != self.me && self.has_router_address(node, router))
     }
 

@@ -31,7 +31,8 @@ use crate::{
     },
 };
 
-/// Time for which an overwritten edit is reported; covers a holiday of the laptop that made it.
+/// Time for which an overwritten edit is reported. The edit may come from a laptop that is away for
+/// weeks, and its user should still see the notice.
 const OVERWRITE_NOTICE_TIME: Duration = Duration::from_hours(30 * 24);
 
 /// Version of the specification of an agent.
@@ -50,24 +51,22 @@ pub struct SpecVersionView {
 }
 
 impl SpecVersionView {
-/// Returns the latest version that changed something, and the version that it replaced.
-/// `versions` has the latest version first.
-#[must_use]
-pub fn latest_and_previous(
-    versions: &[Self],
-) -> Option<(&Self, &Self)> {
-    // A version without changes has only settled a failed update, so step back to its predecessor.
-    let mut latest = versions.first()?;
-    for version in versions {
-        if latest.changes.is_empty() && latest.previous == Some(version.number) {
-            latest = version;
+    /// Returns the latest version that changed something, and the version that it replaced.
+    /// `versions` has the latest version first.
+    #[must_use]
+    pub fn latest_and_previous(versions: &[Self]) -> Option<(&Self, &Self)> {
+        // A version without changes was written only to close a failed update. Skip such versions
+        // by following their `previous` links.
+        let mut latest = versions.first()?;
+        for version in versions {
+            if latest.changes.is_empty() && latest.previous == Some(version.number) {
+                latest = version;
+            }
         }
+
+        let previous = versions.iter().find(|version| Some(version.number) == latest.previous)?;
+        Some((latest, previous))
     }
-
-    let previous = versions.iter().find(|version| Some(version.number) == latest.previous)?;
-    Some((latest, previous))
-}
-
 }
 
 /// State of a version.
@@ -113,6 +112,8 @@ impl Node {
                 Some(_) if fallback.is_some_and(|fallback| fallback.number == version.number) => {
                     SpecVersionState::Current
                 }
+                // The next version builds on an older one, so the update to this one never
+                // completed.
                 Some(next) if next.previous.is_some_and(|previous| previous < version.number) => {
                     self.skipped_state(version, next)
                 }
@@ -134,8 +135,8 @@ impl Node {
         views
     }
 
-    /// Returns the state of a version that `next` does not build on. Only the latest failure of an
-    /// agent is on record.
+    /// Returns the state of a version whose update never completed. Only an agent's latest failure
+    /// is stored, so a version that failed before that shows as `Abandoned`.
     fn skipped_state(
         &self,
         version: &KnownVersion<'_>,
@@ -159,14 +160,15 @@ impl Node {
         versions.into_iter().find(|version| version.number == number).map(|version| version.spec)
     }
 
-    /// Returns the specifications of all kept versions under the name of a specification.
+    /// Returns the specifications of all stored versions of an agent. `name` must not be a
+    /// replica's.
     #[must_use]
     pub fn kept_specs(&self, name: &Name) -> Vec<Arc<AgentSpec>> {
         versions_of(&self.gossip, name).iter().map(|version| Arc::clone(version.spec)).collect()
     }
 
-    /// Returns the reason why an update to `spec` would part an agent from its data, and would thus
-    /// be refused.
+    /// Returns an error if an update to `spec` would be refused because the agent would lose access
+    /// to its data.
     #[must_use]
     pub fn continuity_error(&self, spec: &AgentSpec) -> Option<SpecError> {
         Supervision::continuity_error(spec, self.local_view())
@@ -200,12 +202,13 @@ impl Node {
             DataService::submit_replacement(name, order, &mut self.out);
         }
         for (secret, value) in secrets {
-            self.set_secret(actor, secret, value, None)?;
+            let keep_audience = None;
+            self.set_secret(actor, secret, value, keep_audience)?;
         }
         Ok(())
     }
 
-    /// Returns [`AgentView::updated`](super::AgentView::updated) under the name of a specification.
+    /// Returns the time at which the version in effect was written; `None` without any update.
     pub(super) fn update_time(&self, name: &Name) -> Option<Wall> {
         let update = Update::of(&self.gossip, name)?;
 
@@ -232,10 +235,10 @@ impl Node {
         let instance = spec.instances().next()?;
 
         let reason = failure_reason(update)?;
-        let secrets = self.changed_secrets(update).unwrap_or_default();
+        let secrets = self.changed_secrets_clause(update).unwrap_or_default();
         let text = format!("The update of {} failed", spec.name);
         let detail =
-            format!("The previous version is in effect again{secrets}. The new one: {reason}");
+            format!("Covey went back to the previous version{secrets}. The new version: {reason}");
 
         let subject = Subject::Agent(instance.clone());
         let problem =
@@ -264,9 +267,10 @@ impl Node {
         Some(problem.quiet().detail(detail).remedy(Remedy::view_versions(&instance)))
     }
 
-    /// Returns a clause about the secrets that were changed between the fallback and its update,
-    /// and not set back since; `None` if there are none.
-    fn changed_secrets(&self, update: Update<'_>) -> Option<String> {
+    /// Returns part of a sentence that names the secrets that were changed together with a failed
+    /// update; `None` if there are none. Going back to the fallback does not restore their old
+    /// values.
+    fn changed_secrets_clause(&self, update: Update<'_>) -> Option<String> {
         let fallback = update.fallback()?;
 
         let mut names = Vec::new();
@@ -285,7 +289,7 @@ impl Node {
     }
 }
 
-/// Returns the reason why an update has failed, and the places in which its changes remain.
+/// Explains why an update has failed, and which of its changes to data were not rolled back.
 fn failure_reason(update: Update<'_>) -> Option<String> {
     let failure = update.failure()?;
     let mut reason = failure.reason.as_str().to_owned();

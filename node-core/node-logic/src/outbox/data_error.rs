@@ -9,7 +9,7 @@ pub enum DataError {
     #[error("{name} has no data folder")]
     NoFolder { name: Name },
     /// The agent's data is reachable: there is no loss to accept.
-    #[error("{name} does not wait for a computer with its data")]
+    #[error("{name} is not waiting for a computer with its data")]
     NotWaiting { name: Name },
     /// No reachable member has a snapshot of a stack's original folders: start their computer.
     #[error("no reachable computer has a copy of the folders of {name}, so it cannot start")]
@@ -19,12 +19,12 @@ pub enum DataError {
     #[error("{id} is neither a conflict of {name} nor the data of a removed agent")]
     NotDiscardable { name: Name, id: SnapshotId },
     /// A replacement of the files has not ended: wait for it.
-    #[error("another command replaces the files of {name}")]
+    #[error("another command is replacing the files of {name}")]
     InProgress { name: Name },
     /// The user may not run commands in the agent: use the computer of its owner.
     #[error("changing the files of {name} needs the right to run commands in it, but {reason}")]
     NoRight { name: Name, reason: String },
-    /// No present member may store the files: start one.
+    /// No online member is allowed to store the files: start one that is.
     #[error("no computer that may keep the data of {name} is reachable")]
     NoKeeper { name: Name },
     /// The node with the newest data is unreachable: start that computer, or accept the loss.

@@ -26,7 +26,7 @@ pub enum NameError {
         holder: Option<Name>,
     },
     /// An agent can hold names only while it runs, on its own node.
-    #[error("{agent} does not run on this node")]
+    #[error("{agent} does not run on this computer")]
     NotRunningHere { agent: Name },
     /// The node or agent is not a member of the group.
     #[error("{} is not in {group}", agent.as_ref().map_or("this node", Name::as_str))]
@@ -45,7 +45,7 @@ pub enum NameError {
         capacity: usize,
     },
     /// The node is draining: register the name on another node.
-    #[error("this node is draining")]
+    #[error("this computer is moving its agents away")]
     Draining,
     /// The Raft group has no leader yet; nothing changed. Try again in a few seconds.
     #[error("the Raft group has no leader yet")]

@@ -62,7 +62,7 @@ pub enum CommandError {
     CannotPlace { name: Name, node: NodeId, reasons: Vec<String> },
     /// Too few reachable voters to rule out that a different node runs an exclusive agent or holds
     /// a name.
-    #[error("too few computers are reachable: {have} of {need} needed")]
+    #[error("too few computers are reachable: the cluster needs {need} and has {have}")]
     NoQuorum { have: u32, need: u32 },
     /// Name owned by a different node.
     #[error("{name} is registered by {owner:?}")]
@@ -113,7 +113,7 @@ pub enum CommandError {
     /// Invalid event report.
     #[error(transparent)]
     Report(#[from] ReportError),
-    /// The events are on the disk of this node, but no other present member confirmed them in time.
+    /// The events are on the disk of this node, but no other member confirmed a copy in time.
     /// They are copied once a member is reachable.
     #[error("no other member confirmed the {count} events from number {first} in time")]
     Unconfirmed {
@@ -158,7 +158,7 @@ pub enum NameOutcome {
     Owner(NameOwner),
 }
 
-/// Refusal to accept a successor. Nothing changed.
+/// Reason why a member cannot take the place of the cluster's lost admins. Nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SuccessionError {
     /// An admin is reachable, or may connect in a moment: change the role there.
@@ -172,7 +172,7 @@ pub enum SuccessionError {
     /// The member has no valid succession: begin it on that member.
     #[error("computer {node:?} has not made itself an admin")]
     NotClaimed { node: NodeId },
-    /// The certificate of this node is void, or too long for further links: use another member.
+    /// This node's certificate is invalid, or its chain cannot be extended: use another member.
     #[error("this computer cannot become an admin; choose another one")]
     NotEligible,
 }

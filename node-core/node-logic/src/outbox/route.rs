@@ -16,31 +16,31 @@ pub struct Route {
     pub node: NodeId,
     /// Epoch of the agent instance.
     pub epoch: Epoch,
-    /// Fencing token of a name with a single holder; such a name has no agent.
+    /// Fencing token, if consensus granted the name. An agent's own name never has one.
     pub token: Option<u64>,
 }
 
 /// Ways around members that have fallen silent, but are not down yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Detours {
-    /// Present members whose heartbeats are overdue.
+    /// Members whose heartbeats are overdue, but that have not been declared down.
     pub overdue: BTreeSet<NodeId>,
     /// Routes to the spares of services, on members that are not overdue.
     pub spares: BTreeMap<Name, Route>,
 }
 
 impl Detours {
-    /// Returns the route for requests to the service `name`: its `own` route, or the route of its
-    /// spare while the own route is missing or leads to an overdue member.
+    /// Returns the route for requests to the service `name`. That is its `primary` route, unless
+    /// that is missing or leads to an overdue member; then the spare is used.
     #[must_use]
-    pub fn route(&self, name: &Name, own: Option<Route>) -> Option<Route> {
-        if let Some(route) = own
+    pub fn route(&self, name: &Name, primary: Option<Route>) -> Option<Route> {
+        if let Some(route) = primary
             && !self.overdue.contains(&route.node)
         {
             return Some(route);
         }
 
         // Without a spare, an overdue member is still the best chance.
-        self.spares.get(name).copied().or(own)
+        self.spares.get(name).copied().or(primary)
     }
 }

@@ -4,6 +4,9 @@
 //! commits to a nonce (`Ask`), reveals it (`Reveal`), and then polls while both users compare the
 //! code (`Wait`, `Confirm`). A joiner with an invite needs only one request (`Redeem`). Responses
 //! can be lost, so the host keeps each certificate that it issues for the joiner to fetch again.
+//!
+//! These requests travel over the *lobby*, the network that is open to non-members. A *hello* is
+//! the message with which a node introduces itself there.
 
 use std::{net::IpAddr, time::Duration};
 
@@ -112,9 +115,9 @@ impl Pairing {
 
     /// Resolves a join request that arrives while this node has its own request pending.
     ///
-    /// A lone node with a pending request admits no nodes, because three nodes could otherwise wait
-    /// for each other. Of two nodes that ask each other, the node whose `host_precedence` sorts
-    /// first withdraws its request and becomes the host.
+    /// A lone node that is waiting to join another admits nobody. Otherwise A could ask B, B ask C
+    /// and C ask A, and all three would wait for each other. If two nodes ask each other, the one
+    /// whose `host_precedence` sorts first withdraws its request and becomes the host.
     fn resolve_crossing_requests(
         &mut self,
         now: Now,
@@ -159,6 +162,7 @@ impl Pairing {
             RequestStage::Shown(revealed_nonce, _) if *revealed_nonce == nonce => {
                 return Ok(LobbyAnswer::Pending);
             }
+            // A second, different nonce would let the joiner try for another code.
             RequestStage::Shown(..) => false,
             RequestStage::Sealed(commitment) => *commitment == Commitment::seal(from, nonce),
         };
@@ -175,11 +179,14 @@ impl Pairing {
             joiner_nonce: nonce,
             host_nonce: request.host_nonce,
         };
-        Ok(self.show(now, from, &request, &transcript))
+        Ok(self.show_code(now, from, &request, &transcript))
     }
 
-    /// Admits a node that proves an invite. An invalid proof is refused without a back-off, because
-    /// the list of refusals is bounded, and strangers could displace the refusals by users.
+    /// Admits a node that proves that it knows an invite.
+    ///
+    /// An invalid proof is refused, but not remembered for a back-off. The list of refusals has a
+    /// limited size, so a stranger could otherwise flood it and push out the refusals made by
+    /// users.
     fn answer_redeem(
         &mut self,
         now: Now,
@@ -204,14 +211,20 @@ impl Pairing {
             return Err(Refusal::BadProof);
         }
 
-        // Only its creator redeems a single-use invite, because two admins that are apart could
-        // each admit a node with it.
+        // A single-use invite works only at the admin that created it. Otherwise, two admins that
+        // cannot reach each other could each admit a node with it.
         if !invite.reusable && invite.creator != self.me {
             return Err(Refusal::NotCreator);
         }
 
         let redemption = Redemption { nonce, proof: verifier.prove(&context) };
-        self.issue(now, from, &peer_hello.sanitized().name, invite.role, Some(redemption))?;
+        self.issue_certificate(
+            now,
+            from,
+            &peer_hello.sanitized().name,
+            invite.role,
+            Some(redemption),
+        )?;
         if !invite.reusable {
             self.delete_invite(proof.invite);
         }
@@ -220,7 +233,7 @@ impl Pairing {
     }
 
     /// Shows the code of a request to users, and records the request as an event.
-    fn show(
+    fn show_code(
         &mut self,
         now: Now,
         from: NodeId,
@@ -237,12 +250,14 @@ impl Pairing {
         LobbyAnswer::Pending
     }
 
-    /// Records that the joiner's user confirmed the code, and admits a joiner that is accepted.
+    /// Records that the joiner's user has confirmed the code. If this node's user has already
+    /// accepted the request, the joiner is admitted.
     fn answer_confirm(&mut self, now: Now, from: NodeId) -> Result<LobbyAnswer, Refusal> {
         if let Ok(request) = self.displayed_request(from).cloned() {
             match request.approval {
                 Approval::Accepted(role) => {
-                    self.issue(now, from, &request.hello.name, role, None)?;
+                    let no_invite = None;
+                    self.issue_certificate(now, from, &request.hello.name, role, no_invite)?;
                 }
                 Approval::Open | Approval::Confirmed => {
                     self.join_requests.approve(from, Approval::Confirmed);
@@ -293,7 +308,8 @@ impl Pairing {
         Ok(answer)
     }
 
-    /// Records an offer, which this node shows until a user requests to join.
+    /// Records that `from` offers this node a place in its cluster. The offer is only displayed;
+    /// joining is up to the user.
     fn answer_offer(&mut self, from: NodeId) -> Result<LobbyAnswer, Refusal> {
         if !self.is_alone() {
             return Err(Refusal::Member);
@@ -305,7 +321,7 @@ impl Pairing {
     }
 
     /// Issues a certificate to `node`, and keeps it for the node to fetch.
-    fn issue(
+    fn issue_certificate(
         &mut self,
         now: Now,
         node: NodeId,
@@ -315,8 +331,9 @@ impl Pairing {
     ) -> Result<(), Refusal> {
         let serial = self.rng.next_u64();
         let identity = self.check_may_admit(now, node)?;
+        let expires = None;
         let certificate =
-            identity.certificate.issue(&identity.key, node, role, serial, now.wall, None);
+            identity.certificate.issue(&identity.key, node, role, serial, now.wall, expires);
 
         self.join_requests.issue(now.at, node, certificate.clone(), redemption);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
@@ -365,7 +382,8 @@ impl Pairing {
     fn accept_request(&mut self, now: Now, node: NodeId, role: Role) -> Result<(), Refusal> {
         let request = self.displayed_request(node)?.clone();
         if request.approval == Approval::Confirmed {
-            return self.issue(now, node, &request.hello.name, role, None);
+            let no_invite = None;
+            return self.issue_certificate(now, node, &request.hello.name, role, no_invite);
         }
 
         self.check_may_admit(now, node)?;
@@ -377,7 +395,8 @@ impl Pairing {
     /// compared the code.
     pub fn admit_forwarded(&mut self, now: Now, ticket: Ticket, request: &RequestView, role: Role) {
         let result = if request.progress == RequestProgress::Confirmed {
-            self.issue(now, request.node, &request.name, role, None)
+            let no_invite = None;
+            self.issue_certificate(now, request.node, &request.name, role, no_invite)
         } else {
             Err(Refusal::Unconfirmed)
         };
@@ -389,7 +408,8 @@ impl Pairing {
     /// Keeps a certificate that a remote admin issued, until the node that requested to join here
     /// fetches it.
     pub fn store_remote_certificate(&mut self, now: Now, node: NodeId, certificate: Certificate) {
-        self.join_requests.issue(now.at, node, certificate, None);
+        let no_invite = None;
+        self.join_requests.issue(now.at, node, certificate, no_invite);
     }
 
     /// Returns the join requests whose codes are shown to users.
@@ -437,6 +457,7 @@ impl Pairing {
         ttl: Duration,
         reusable: bool,
     ) -> Result<CommandOutcome, CommandError> {
+        // The joiner is not known yet, so this only checks that this node may admit members at all.
         let certificate = self.check_may_admit(now, self.me)?.certificate.clone();
         if ttl.is_zero() || ttl > Invites::MAX_TTL {
             return Err(CommandError::Invalid { field: "ttl", value: format!("{ttl:?}") });

@@ -4,6 +4,9 @@
 //! certificate. With an invite, that takes a single request. Otherwise the nodes exchange nonces,
 //! and the joiner polls the host while both users compare a code. A node has at most one attempt at
 //! a time, and repeats a failed step until the host has been silent for too long.
+//!
+//! All of this happens in the *lobby*, the network that any node on the LAN may enter. The code is
+//! derived from a `Transcript` of the exchange: both node ids, the cluster and both nonces.
 
 use std::time::Duration;
 
@@ -40,9 +43,9 @@ pub(super) struct JoinAttempt {
     /// `None` if an invite identifies the host, or if the host was alone and may have changed its
     /// cluster since.
     chosen_cluster: Option<ClusterId>,
-    /// `true` until a user of this node has compared the code; `false` if an invite identifies the
-    /// host. Without this check, a stranger with a familiar name could accept at once, and then run
-    /// programs here.
+    /// `true` until a user of this node has confirmed that both screens show the same code. Without
+    /// that step, an attacker could give its computer a familiar name, accept our request at once,
+    /// and then run programs here. Always `false` with an invite, which identifies the host.
     unconfirmed: bool,
     nonce: Nonce,
     step: JoinStep,
@@ -60,7 +63,7 @@ pub(super) struct JoinAttempt {
 /// Progress of a join request.
 #[derive(Clone, Copy, Debug)]
 enum JoinStep {
-    /// The only step of a request with an invite.
+    /// This node proves that it knows the secret of an invite. No further step is needed.
     Redeeming,
     /// This node sends the commitment to its nonce, and expects the nonce of the host.
     Asking,
@@ -94,12 +97,13 @@ impl JoinAttempt {
     const SILENCE_TIMEOUT: Duration = Duration::from_secs(10);
     /// Replaces [`Self::SILENCE_TIMEOUT`] once both screens show the code.
     ///
-    /// A user may have accepted by then, so the request survives five consecutive lost responses,
-    /// with a timeout of five seconds each.
+    /// The host's user may already have accepted by then, so we are slower to give up. This is long
+    /// enough for five responses in a row to time out, at five seconds each.
     const WAITING_SILENCE_TIMEOUT: Duration = Duration::from_secs(30);
     /// Timeout for the steps before the code is shown.
     const OPENING_TIMEOUT: Duration = Duration::from_secs(30);
-    /// Time that the joiner waits beyond the expiry at the host, so that the host can report it.
+    /// Extra time that the joiner waits after its request has expired at the host, so that the
+    /// host's refusal can still arrive.
     const EXPIRY_GRACE: Duration = Duration::from_secs(5);
 
     pub(super) const fn host(&self) -> NodeId {
@@ -167,9 +171,11 @@ impl JoinAttempt {
         })
     }
 
-    /// Checks that both certificates of `acceptance` are valid in the cluster of the code or the
-    /// invite, and that a host that received a proof returned its own. A different admin may have
-    /// issued the certificate of this node.
+    /// Checks that `acceptance` comes from the host and the cluster that we meant to join.
+    ///
+    /// Both certificates must be valid in the cluster that the code or the invite stands for. With
+    /// an invite, the host must also prove that it knows that invite. Our own certificate need not
+    /// have been issued by this host; any admin will do.
     fn check(&self, me: NodeId, wall: Wall, acceptance: &Acceptance) -> Result<(), Refusal> {
         let Acceptance { certificate, host, proof, .. } = acceptance;
         let cluster = match &self.step {
@@ -242,7 +248,8 @@ impl Pairing {
             return Ok(Some(CommandOutcome::Done));
         }
 
-        self.start_join_request(now, peer, None)?;
+        let invite = None;
+        self.start_join_request(now, peer, invite)?;
         Ok(Some(CommandOutcome::Done))
     }
 
@@ -284,15 +291,15 @@ impl Pairing {
         self.advance(now);
     }
 
-    /// Returns the cluster of `host` if several nodes form the cluster.
-    fn shared_cluster(&self, host: NodeId) -> Option<ClusterId> {
+    /// Returns the cluster of `host`, or `None` if the host seems to be alone in it.
+    fn cluster_unless_alone(&self, host: NodeId) -> Option<ClusterId> {
         let Hello { cluster, members, .. } = self.nearby.get(host)?.hello;
-        let is_claimed_by_another = self
+        let has_other_member_nearby = self
             .nearby
             .iter()
             .any(|(node, neighbour)| node != host && neighbour.hello.cluster == cluster);
 
-        if members > 1 || is_claimed_by_another { Some(cluster) } else { None }
+        if members > 1 || has_other_member_nearby { Some(cluster) } else { None }
     }
 
     /// Forgets the join request of this node, and tells the host if the request was still pending.
@@ -325,6 +332,7 @@ impl Pairing {
         let is_by_code = key.is_none();
         let (name, cluster_name) = match self.nearby.get(host) {
             Some(neighbour) => (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone()),
+            // We have no hello from this host, so there are no names to display.
             None => (String::new(), String::new()),
         };
 
@@ -333,7 +341,7 @@ impl Pairing {
             name,
             cluster_name,
             key,
-            chosen_cluster: if is_by_code { self.shared_cluster(host) } else { None },
+            chosen_cluster: if is_by_code { self.cluster_unless_alone(host) } else { None },
             unconfirmed: is_by_code,
             nonce: self.nonce(),
             step: if is_by_code { JoinStep::Asking } else { JoinStep::Redeeming },
@@ -362,8 +370,8 @@ impl Pairing {
         attempt.in_flight = None;
 
         let result = match result {
-            // The acceptance is ignored until the user has confirmed the code: a stranger does not
-            // wait for the confirmation.
+            // An honest host accepts only after our user has confirmed the code, but an attacker
+            // would not wait for that. We therefore treat an early acceptance as no decision yet.
             Ok(LobbyAnswer::Accepted { .. }) if attempt.unconfirmed => Ok(LobbyAnswer::Pending),
             other => other,
         };
@@ -407,6 +415,7 @@ impl Pairing {
                 self.end_join_request(now, OwnRequestPhase::Refused { reason });
                 self.follow_referrals(now, admins);
             }
+            // There was no response, or one that does not fit the current step.
             (Ok(_) | Err(_), _) => self.on_join_failed(now),
         }
     }
@@ -491,7 +500,8 @@ impl Pairing {
         self.record_request_end(now.at, host);
     }
 
-    /// Sends the next step of a pending join request, or starts a request without a user.
+    /// Sends the next step of the join request, or ends the request if its deadline has passed. A
+    /// node with a configured join key also starts its request here.
     pub(super) fn advance_join_request(&mut self, now: Now) {
         self.start_automatic_join(now);
 

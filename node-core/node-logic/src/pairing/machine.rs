@@ -4,6 +4,9 @@
 //! admitted to a cluster is the joiner, and the member that it asks is the host. This file takes
 //! the inputs, exchanges hellos, and lets the members of one cluster recognize each other. After
 //! each input, the node collects the resulting work with `take_output`.
+//!
+//! A *hello* is a node's unverified description of itself and its cluster. A *ticket* is a number
+//! that matches a request or a command with its answer.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -38,7 +41,8 @@ use crate::{
 #[derive(Debug)]
 pub struct Pairing {
     pub(super) me: NodeId,
-    /// Configured join key, until this node is in the cluster of the key or changes its cluster.
+    /// Invite from the configuration, with which this node joins without a user. It is dropped once
+    /// the node is in the key's cluster, or has moved to any other cluster.
     pub(super) join_key: Option<InviteKey>,
     pub(super) rng: ChaCha20Rng,
     /// Membership, names and addresses of this node; `None` until `set_identity` is called.
@@ -85,7 +89,7 @@ impl Pairing {
     pub const REQUEST_TIMEOUT: Duration = Duration::from_mins(2);
     /// Minimum interval of membership proofs to the same node.
     const PROVE_INTERVAL: Duration = Duration::from_secs(5);
-    /// Minimum interval between hellos that discovery causes, per node.
+    /// Minimum time before a node that is discovered again gets another hello.
     const MIN_HELLO_INTERVAL: Duration = Duration::from_secs(5);
     /// Maximum number of pending lobby requests. At the limit, a discovered node is not contacted
     /// until it is discovered again.
@@ -93,8 +97,8 @@ impl Pairing {
     /// Time after which a pending request is dropped; the lobby reports a failure long before.
     const PENDING_TIMEOUT: Duration = Duration::from_secs(60);
 
-    /// Creates the state of a node that pairs once [`Self::set_identity`] has provided its
-    /// identity. `seed` must come from the operating system and be used for nothing else.
+    /// Creates the state machine, which stays idle until [`Self::set_identity`] is called. `seed`
+    /// must come from the operating system and be used for nothing else.
     #[must_use]
     pub fn new(me: NodeId, settings: &PairingSettings, seed: [u8; 32]) -> Self {
         Self {
@@ -148,9 +152,10 @@ impl Pairing {
         self.hello = Some(hello);
         self.identity = Some(identity);
 
+        // With the new identity, some nearby nodes may turn out to be members of our cluster.
         let neighbours: Vec<NodeId> = self.nearby.iter().map(|(node, _)| node).collect();
         for node in neighbours {
-            self.prove_to_member(now, node);
+            self.send_proof_if_same_cluster(now, node);
         }
 
         self.advance(now);
@@ -162,7 +167,7 @@ impl Pairing {
         if node != self.me {
             self.nearby.record_discovery(node, by);
             if self.claims_same_cluster(node) {
-                self.prove(now, node);
+                self.send_proof(now, node);
             } else if !self.was_greeted_recently(now, node) {
                 self.send_hello(now, node, by);
             }
@@ -229,13 +234,16 @@ impl Pairing {
             self.pending.values().map(|request| request.sent_at + Self::PENDING_TIMEOUT).min();
         let nearby = self.nearby.next_timeout(self.cluster());
         let attempt_timeout = self.attempt.as_ref().and_then(JoinAttempt::next_timeout);
-        let candidate = self.candidate(Instant::default()).map(|candidate| candidate.due);
+
+        // `candidate` never returns a time before its argument. Passing the earliest possible time
+        // therefore gives the real due time of the next automatic join request.
+        let automatic_join = self.candidate(Instant::default()).map(|candidate| candidate.due);
 
         [
             pending,
             nearby,
             attempt_timeout,
-            candidate,
+            automatic_join,
             self.join_requests.next_timeout(),
             self.invites.next_timeout(),
         ]
@@ -284,8 +292,8 @@ impl Pairing {
         Nonce(bytes)
     }
 
-    /// Sends a lobby request. Its ticket lies in the upper half of the range, which no other
-    /// service uses.
+    /// Queues a lobby request, and returns its ticket. The top bit of the ticket is set, so that it
+    /// cannot collide with the tickets of other services.
     pub(super) fn send(
         &mut self,
         now: Now,
@@ -314,7 +322,7 @@ impl Pairing {
         }
 
         self.nearby.record_hello(now, node, by, hello);
-        self.prove_to_member(now, node);
+        self.send_proof_if_same_cluster(now, node);
     }
 
     fn reset_requests(&mut self) {
@@ -334,9 +342,9 @@ impl Pairing {
         now.at < neighbour.last_hello + Self::MIN_HELLO_INTERVAL
     }
 
-    fn prove_to_member(&mut self, now: Now, node: NodeId) {
+    fn send_proof_if_same_cluster(&mut self, now: Now, node: NodeId) {
         if self.claims_same_cluster(node) {
-            self.prove(now, node);
+            self.send_proof(now, node);
         }
     }
 
@@ -381,8 +389,8 @@ impl Pairing {
         }
     }
 
-    /// Proves the membership of this node to a nearby node of the same cluster.
-    fn prove(&mut self, now: Now, node: NodeId) {
+    /// Sends our certificate to a nearby node of the same cluster, as proof of our membership.
+    fn send_proof(&mut self, now: Now, node: NodeId) {
         let Some(identity) = &self.identity else { return };
         let Some(neighbour) = self.nearby.get_mut(node) else { return };
 

@@ -36,7 +36,7 @@ pub(super) struct NearbyNode {
     pub(super) failures: u32,
     /// End of the back-off for automatic join requests.
     pub(super) retry_at: Instant,
-    /// `true` if the node offered this node the membership in its cluster.
+    /// `true` if the nearby node has invited the local node into its cluster.
     pub(super) offers: bool,
 }
 
@@ -72,7 +72,7 @@ impl Nearby {
             return;
         }
 
-        if self.neighbours.len() >= Self::CAPACITY && !self.ensure_capacity(by) {
+        if self.neighbours.len() >= Self::CAPACITY && !self.evict_one(by) {
             return;
         }
 
@@ -91,8 +91,8 @@ impl Nearby {
 
     /// Evicts a node to make room for one discovered `by` this method; returns `false` if none may
     /// be evicted.
-    fn ensure_capacity(&mut self, by: DiscoveryMethod) -> bool {
-        // Nodes known only from their own hello go first, and among equals the longest silent.
+    fn evict_one(&mut self, by: DiscoveryMethod) -> bool {
+        // Prefer a node that we know only from its own hello, then the one silent for longest.
         let candidate = self
             .iter()
             .min_by_key(|(_, neighbour)| (neighbour.was_discovered(), neighbour.seen.at));
@@ -131,8 +131,8 @@ impl Nearby {
         self.neighbours.retain(|_, neighbour| neighbour.expires_at() > at);
     }
 
-    /// Returns the nodes outside `cluster` that are due for a hello. Nodes known only from their
-    /// own hellos are left out: they repeat them while they are present.
+    /// Returns the nodes outside `cluster` that are due for a hello. Nodes that found us, rather
+    /// than we them, are left out, because they keep sending hellos for as long as they are online.
     pub(super) fn due(&self, at: Instant, cluster: ClusterId) -> Vec<(NodeId, DiscoveryMethod)> {
         self.iter()
             .filter(|(_, neighbour)| neighbour.needs_hellos(cluster))
@@ -154,8 +154,8 @@ impl Nearby {
 
     /// Returns the nodes that this node can be paired with, for display.
     ///
-    /// Nodes that claim the same cluster are left out. So are members, because their last hello may
-    /// precede their admission.
+    /// Members of our own cluster are left out. We check the member list as well as the hello,
+    /// because the last hello of a new member may still name its former cluster.
     pub(super) fn view(&self, identity: Option<&LocalIdentity>) -> Vec<NearbyView> {
         let mut views = Vec::new();
         for (node, neighbour) in self.iter() {
@@ -229,11 +229,12 @@ impl Hello {
         }
     }
 
-    /// Orders clusters by precedence as the host: a cluster with several members before a lone
-    /// node, an older before a younger cluster. Two nodes that ask each other derive the same
-    /// order.
+    /// Returns the sort key that decides who becomes the host when two nodes ask to join each
+    /// other. A cluster with several members comes before a lone node, and then an older cluster
+    /// before a younger one. Both nodes compute the same order.
     pub(super) fn host_precedence(&self) -> (bool, Wall, ClusterId) {
-        (self.members < 2, self.founded, self.cluster)
+        let is_alone = self.members < 2;
+        (is_alone, self.founded, self.cluster)
     }
 }
 

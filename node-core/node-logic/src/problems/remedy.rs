@@ -21,7 +21,7 @@ pub struct Remedy {
     pub line: String,
     /// Effect of the button; `None` for a step that the panel cannot take.
     pub action: Option<RemedyAction>,
-    /// Loss that a person confirms before the action; `None` for a harmless action.
+    /// Warning that the user must confirm before the action runs; `None` for a harmless action.
     pub warning: Option<String>,
     /// Time of the snapshot that the action uses; clients add it to the label.
     pub snapshot_taken: Option<Wall>,
@@ -43,7 +43,7 @@ pub enum RemedyAction {
     /// Starts a run of a schedule.
     #[serde(rename = "schedule.run")]
     RunSchedule { name: Name },
-    /// Starts a waiting agent without the changes that its absent node may have.
+    /// Starts an agent that waits for an offline node, without the newer data that node may have.
     #[serde(rename = "data.accept_loss")]
     AcceptLoss { name: Name },
     /// Gives a stack the files that were edited in its original folders.
@@ -76,9 +76,9 @@ impl Remedy {
         Self { action: Some(action), ..Self::command(label, line) }
     }
 
-    /// Creates a remedy whose button opens the panel at the route `place`.
-    fn open(label: impl Into<String>, line: &str, place: &str) -> Self {
-        Self::button(label, line, RemedyAction::Open { place: format!("#/{place}") })
+    /// Creates a remedy whose button opens the panel at `route`.
+    fn open(label: impl Into<String>, line: &str, route: &str) -> Self {
+        Self::button(label, line, RemedyAction::Open { place: format!("#/{route}") })
     }
 
     /// Opens an auction, in which `min_bid` is the lowest next bid.
@@ -127,7 +127,7 @@ impl Remedy {
         Self { warning: Some(warning.to_owned()), ..remedy }
     }
 
-    /// Runs the doctor.
+    /// Runs the connection checks of `covey doctor`.
     #[must_use]
     pub fn check_connection() -> Self {
         Self::open("Check connection", "doctor", "computers?do=check")
@@ -208,8 +208,8 @@ impl Remedy {
     /// Shows the versions of an agent's specification.
     #[must_use]
     pub fn view_versions(agent: &Name) -> Self {
-        let place = format!("agents/{agent}?tab=versions");
-        Self::open("View versions", &format!("history {agent}"), &place)
+        let route = format!("agents/{agent}?tab=versions");
+        Self::open("View versions", &format!("history {agent}"), &route)
     }
 
     /// Shows the images of an agent, and their updates.
@@ -221,8 +221,8 @@ impl Remedy {
     /// Opens the form that sets a secret.
     #[must_use]
     pub fn set_secret(secret: &SecretName) -> Self {
-        let place = format!("settings?tab=secrets&secret={secret}");
-        Self::open("Set secret", &format!("secret set {secret}"), &place)
+        let route = format!("settings?tab=secrets&secret={secret}");
+        Self::open("Set secret", &format!("secret set {secret}"), &route)
     }
 
     /// Starts a stopped agent.
@@ -262,7 +262,8 @@ impl Remedy {
         Self { label: "Compare versions".to_owned(), ..Self::view_snapshots(agent) }
     }
 
-    /// Starts an agent that waits for the absent node `holder`, on `target` if that is known.
+    /// Starts an agent without waiting any longer for `holder`, the offline computer that used its
+    /// data last. `target` names the computer on which it will start, if that is known.
     ///
     /// `snapshot_taken` is the time of the snapshot that the agent starts from; with `None` it
     /// starts with an empty folder.
@@ -287,7 +288,8 @@ impl Remedy {
         Self { warning, snapshot_taken, ..remedy }
     }
 
-    /// Gives a stack the files that were edited in its original folders.
+    /// Sends a stack the files that a user edited in its original folders while the stack was
+    /// running on another computer.
     #[must_use]
     pub fn send_edits(stack: &Name) -> Self {
         let action = RemedyAction::SendEdits { name: stack.clone() };
@@ -335,7 +337,7 @@ impl Remedy {
     #[must_use]
     pub fn cancel_run(task: u64) -> Self {
         let action = RemedyAction::CancelTasks { tasks: vec![task] };
-        let warning = Some("Ends the run; its work may be half done.".to_owned());
+        let warning = Some("Stops the run; its work may be half done.".to_owned());
         Self { warning, ..Self::button("Cancel run", &format!("task cancel {task}"), action) }
     }
 }

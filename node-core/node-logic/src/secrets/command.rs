@@ -1,8 +1,14 @@
 //! Commands of users: set, share and remove secrets.
 //!
 //! Each command checks the rights of the `actor`, the node whose user gave it, and then writes
-//! shared values. The audience of a secret is the list of members that may read it. A secret is
-//! disputed if a node other than its present owner has restricted the readers under the same name.
+//! shared values. The *audience* of a secret is the list of members that may read it.
+//!
+//! Any operator can overwrite a secret and thus become its owner, but it cannot delete the former
+//! owner's audience. If such a leftover list restricts the readers, the secret is *disputed*. The
+//! next value must not simply go to whoever the new owner has chosen.
+//!
+//! Covey also stores compose files as secrets, split into *parts*. Users don't manage these, so
+//! they cause no events.
 
 use std::sync::Arc;
 
@@ -23,7 +29,7 @@ use crate::{
 };
 
 /// Maximum number of secrets: each has a key per reader, so a hundred readers store 100,000 keys.
-/// Parts of compose texts count separately, up to the same number.
+/// Parts of compose files count separately, up to the same number.
 pub const MAX_SECRETS: usize = 1_000;
 
 /// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
@@ -58,21 +64,22 @@ pub fn set(
         actor
     };
 
-    let stored = rights.audience(&name);
-    let audience = match (audience.or(common_readers), stored) {
+    let stored_audience = rights.audience(&name);
+    let audience = match (audience.or(common_readers), stored_audience) {
         (Some(audience), _) => checked_audience(audience, view)?,
         (None, Some((_, audience))) => audience.clone(),
-        // The owner's choice has not arrived, and may be narrower than the default.
+        // The owner's audience has not reached this node yet. It may be narrower than the default,
+        // so to be safe only the actor gets to read the new value.
         (None, None) if exists => Audience::Only([actor].into()),
         (None, None) => Audience::default(),
     };
 
     // Writing an unchanged audience could undo a concurrent change of it.
-    if stored != Some((owner, &audience)) {
+    if stored_audience != Some((owner, &audience)) {
         write_audience(&name, owner, audience.clone(), out);
     }
 
-    // The choice of an admin ends a dispute.
+    // An admin settles a dispute, by deleting all audiences but the owner's.
     if view.roster.role(actor) == Some(Role::Admin) {
         for (author, _) in reader_lists(&name, view.gossip) {
             if author != owner {
@@ -82,7 +89,8 @@ pub fn set(
         }
     }
 
-    // A member that is chosen for the new value alone must not learn the previous one.
+    // The previous value is encrypted together with the new one. Drop it if that would reveal it to
+    // a member that was not allowed to read it.
     if readers(owner, &audience, view).any(|reader| rights.denies_reading(&name, reader)) {
         values.previous = None;
     }
@@ -162,8 +170,6 @@ fn check_room_for(name: &SecretName, view: LocalView<'_>) -> Result<(), CommandE
 
 /// Returns the members that every list of readers includes, if the secret is disputed. Returns
 /// `None` if it is not, or if `actor` is the owner.
-///
-/// Any operator can delete a secret or replace it, but cannot remove the former owner's list.
 fn readers_if_disputed(actor: NodeId, name: &SecretName, view: LocalView<'_>) -> Option<Audience> {
     let owner = view.secret_rights().secret(name).map(|secret| secret.owner);
     if owner == Some(actor) {
@@ -231,6 +237,7 @@ pub fn seal(
     readers: impl Iterator<Item = NodeId>,
     out: &mut Outbox,
 ) -> Vec<(SharedKey, SharedValue)> {
+    // `seed` returns 32 fresh random bytes on each call.
     let key = out.seed();
     let version = u64::from_be_bytes(out.seed().first_chunk().copied().unwrap_or_default());
     let label = cipher::label(name, owner, version);

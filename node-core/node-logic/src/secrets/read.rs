@@ -1,8 +1,9 @@
 //! Reads of secrets and of their keys.
 //!
 //! Every member stores all secrets in encrypted form, so any member can list them. Opening a secret
-//! takes two steps: the node decrypts its wrapped key with its identity, and the value with that
-//! key.
+//! takes two steps. Each reader has a *wrapped key*: the secret's key, encrypted for that reader.
+//! The node decrypts it with its own private key (`identity`), and then uses it to decrypt the
+//! value.
 
 use std::sync::Arc;
 
@@ -41,6 +42,10 @@ pub struct SecretView {
     pub exposed_to: Vec<String>,
     /// Agents whose specifications use the secret.
     pub agents: Vec<Name>,
+    /// `true` if the secret has a previous value that this computer can read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub can_revert: bool,
 }
 
 /// Secret that this node cannot read: no user set it, or its key has not arrived.
@@ -84,7 +89,7 @@ fn secret_view(
 
     let audience = match rights.audience(name) {
         Some((_, audience)) => audience.clone(),
-        // The owner's choice has not arrived yet.
+        // The list of readers has not reached this node yet, so only the owner is certain.
         None => Audience::Only([secret.owner].into()),
     };
     let agents = specs
@@ -101,10 +106,12 @@ fn secret_view(
         readers,
         exposed_to,
         agents,
+        // Finding out takes the node's private key, so `Node::secrets` fills this in.
+        can_revert: false,
     }
 }
 
-/// Returns the secrets whose present values a former reader could read.
+/// Returns the secrets that have not been changed since one of their readers lost access.
 #[must_use]
 pub fn exposed(view: LocalView<'_>) -> Vec<SecretName> {
     let rights = view.secret_rights();
@@ -127,7 +134,7 @@ pub fn open(name: &SecretName, identity: &SigningKey, gossip: &GossipState) -> O
     open_values(name, identity, gossip).map(|values| values.present)
 }
 
-/// Returns the values of a secret; `None` if the holder of `identity` cannot read them.
+/// Returns the current and the previous value of a secret; `None` if `identity` cannot read them.
 #[must_use]
 pub fn open_values(
     name: &SecretName,
@@ -185,7 +192,7 @@ pub(super) fn wrapped_keys<'a>(
     })
 }
 
-/// Returns the lists of readers under a name, each with the owner for which it was written.
+/// Returns every list of readers for the secret `name`, each with its current or former owner.
 pub(super) fn reader_lists<'a>(
     name: &SecretName,
     gossip: &'a GossipState,

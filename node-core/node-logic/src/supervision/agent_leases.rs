@@ -1,5 +1,8 @@
 //! Leases of this node on exclusive agents, granted by the Raft group.
 //!
+//! An exclusive agent must never run twice, so a node runs it only while it holds a lease. In this
+//! file, a *claim* is this node's request for a lease, whether or not it has been granted yet.
+//!
 //! The Raft group measures a lease (Gray and Cheriton, *Leases*, 1989) from the time at which the
 //! grant was applied. This node measures it from the time of the request, which is earlier. The
 //! agent has therefore ended here before it may start elsewhere.
@@ -19,7 +22,7 @@ use crate::supervision::PartitionTracker;
 #[derive(Clone, Debug, Default)]
 pub struct AgentLeases {
     claims: BTreeMap<Name, AgentLease>,
-    /// Current holders of the leases denied to this node, if known.
+    /// Agents whose lease was denied to this node, each with the node that has it, if known.
     refused: BTreeMap<Name, Option<NodeId>>,
     voters: Voters,
 }
@@ -68,7 +71,7 @@ impl AgentLeases {
         Some(grant.token)
     }
 
-    /// Returns `true` if this node has a claim on an agent that the Raft group has not ended.
+    /// Whether this node has requested the agent's lease, and has not lost or released it since.
     #[must_use]
     pub fn has_claim(&self, name: &Name) -> bool {
         self.claims.contains_key(name)
@@ -87,8 +90,8 @@ impl AgentLeases {
         self.voters
     }
 
-    /// Returns the holder of an agent whose lease was denied to this node at the latest request;
-    /// the inner `None` is an unknown holder.
+    /// Returns `Some` if this node's latest request for the agent's lease was denied. The inner
+    /// value is the node that has the lease instead, or `None` if that node is unknown.
     #[must_use]
     pub fn refused(&self, name: &Name) -> Option<Option<NodeId>> {
         self.refused.get(name).copied()
@@ -141,7 +144,8 @@ impl AgentLeases {
     pub(super) fn invalidate(&mut self) {
         for lease in self.claims.values_mut() {
             if let Some(grant) = &mut lease.granted {
-                grant.until = Instant::default();
+                let long_ago = Instant::default();
+                grant.until = long_ago;
             }
         }
     }

@@ -4,6 +4,9 @@
 //! own instances. The desired state is a specification and an intent. The intent says whether the
 //! agent runs and on which node (its pin), and raising its generation restarts the agent. `actor`
 //! is always the node whose user gave the command.
+//!
+//! The replicas of an agent share one intent. A command for a single replica gives it a separate
+//! intent, and the replica's generation is then the sum of the two.
 
 mod image_volumes;
 mod local_files;
@@ -46,16 +49,17 @@ pub struct AgentOrder {
     pub replace: bool,
     /// `false` to leave the agent stopped.
     pub run: bool,
-    /// Data set that has the first files of a new agent already.
+    /// Id of data that was stored in advance, as by an import, for a new agent to start from.
     pub first_data: Option<DataSetId>,
-    /// `true` if the data that this specification had is restored with it.
+    /// `true` for a rollback that restores the earlier data together with this specification.
     pub restores_data: bool,
 }
 
 /// Agent, replicated agent or replica behind a requested name.
 struct NamedTarget {
     spec: Arc<AgentSpec>,
-    /// Intent under exactly this name, without the pin of a planned move.
+    /// Intent to modify and write back. Its pin is the one that a user chose, never the temporary
+    /// pin of a planned move.
     intent: Intent,
     /// Effective intent. For a replica, its generation includes that of the replicated agent.
     effective: Intent,
@@ -92,9 +96,11 @@ impl Supervision {
         if previous.is_some() && !replace {
             return Err(CommandError::AgentExists { name });
         }
-        check_names_are_free(&spec, previous.is_none(), gossip)?;
+        let is_new = previous.is_none();
+        check_names_are_free(&spec, is_new, gossip)?;
 
-        // The server of an endpoint runs on the node of the user who shares it.
+        // An endpoint shares a server that already runs on the user's computer, so it belongs
+        // there.
         if pin.is_none() && spec.runtime.kind() == RuntimeKind::Endpoint {
             pin = Some(actor);
         }
@@ -126,8 +132,9 @@ impl Supervision {
             intent.has_first_data |= previous.intent.has_first_data;
         }
 
-        // The id of the data set is drawn even before the agent has a folder, so that a command
-        // from a node that has missed the first folder writes the same id.
+        // The data set is a random id for the agent's data, where zero means none. We choose it
+        // even if the agent has no data folder yet. If we waited, a node that has not heard of the
+        // new folder could overwrite the intent with a different id.
         let may_have_data =
             matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
         if may_have_data && intent.data_set == DataSetId::default() {
@@ -150,7 +157,7 @@ impl Supervision {
         Ok(())
     }
 
-    /// Checks that the Raft group can grant the agent, if the agent is exclusive.
+    /// Checks that an exclusive agent could get its lease, which requires a Raft quorum.
     fn check_quorum(&self, spec: &AgentSpec) -> Result<(), CommandError> {
         let voters = self.voters();
         if spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
@@ -216,7 +223,7 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let phase = self.holder(&name, view).map(|(_, status)| status.phase);
         if matches!(phase, Some(AgentPhase::Finished | AgentPhase::Failed)) {
-            // An ended instance is replaced only by one of a later generation.
+            // A finished or failed agent only starts again if its generation is raised.
             return self.restart_agent(actor, name, view, out);
         }
 
@@ -251,8 +258,8 @@ impl Supervision {
         Ok(())
     }
 
-    /// Pins an agent to `to`, or removes its pin. Without a hand-off, a new pin restarts the agent,
-    /// and the removal of a pin leaves it on its node.
+    /// Pins an agent to `to`, which moves it there. With `None`, the pin is removed and the agent
+    /// stays where it is.
     fn pin(
         &self,
         name: Name,
@@ -262,7 +269,8 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let target = resolve_target(&name, view.gossip)?;
 
-        // If the agent can move by a hand-off, its node does that, and no restart is needed.
+        // In a hand-off, the current host passes the running agent on by itself. If that is not
+        // possible, we have to force a restart on the new node.
         let needs_restart = match (self.holder(&name, view), to) {
             (Some((from, _)), Some(to)) => !moves_by_hand_off(&name, from, to, view),
             (None, Some(_)) => true,
@@ -280,8 +288,8 @@ impl Supervision {
         Ok(())
     }
 
-    /// Pins an agent of this node to `to` for a planned move, which restarts it there; `None` ends
-    /// the move.
+    /// Moves an agent of this node to `to` on the node's own initiative, by a temporary pin that
+    /// restarts the agent there. `None` removes that pin again.
     ///
     /// # Errors
     ///
@@ -330,6 +338,8 @@ impl Supervision {
         delete_existing(target.spec.instances().map(SharedKey::StoppedServices), view.gossip, out);
         versions::delete_versions(&name, view.gossip, out);
 
+        // The data outlives the agent. This mark says that it is unused on purpose, so that it is
+        // not reported as a problem.
         if target.spec.data.is_some() {
             out.write_shared(
                 SharedKey::RemovedData(target.intent.data_set),
@@ -435,8 +445,8 @@ fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, Comm
             }
         }
 
-        // The common generation absorbs the highest generation of a replica, so that no replica's
-        // generation decreases when the separate intents are deleted.
+        // The caller is going to delete the replicas' separate intents. A replica's generation is
+        // the sum of both intents and must never decrease, so we add the highest one here.
         let intent = Intent { generation: intent.generation + max_generation, pin, ..intent };
         return Ok(NamedTarget {
             spec: Arc::clone(spec),
@@ -453,6 +463,7 @@ fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, Comm
     let effective = desired.intent;
     let intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent { pin, ..replica_intent },
+        // A separate intent counts its generation on top of the shared one, so it starts at zero.
         None => Intent { generation: 0, ..effective },
     };
 

@@ -3,7 +3,10 @@
 //! The desired state is assembled from several shared values. The specification says what to run,
 //! unless a failed update has put an earlier version, its fallback, into effect. The intent says
 //! whether and where a user wants it to run. An amendment holds the changes that the agent's host
-//! has made to that intent, and lapses with the user's next command.
+//! has made to that intent, and is ignored once the user writes a new intent.
+//!
+//! Every shared value has a *stamp*: the time of its latest write, and the node that signed it. The
+//! signer of the specification is the agent's owner.
 
 use std::sync::Arc;
 
@@ -45,8 +48,8 @@ impl DesiredState<'_> {
         }
     }
 
-    /// Returns `true` for an agent with data whose chosen node is a portable computer: the agent
-    /// stays there during a sleep and away from home, and is taken over only by choice.
+    /// Whether the agent has data and is pinned to a portable computer. Such an agent stays on that
+    /// computer while it sleeps or is away from home, unless a user chooses otherwise.
     #[must_use]
     pub fn travels(&self, view: LocalView<'_>) -> bool {
         let Some(pin) = self.intent.pin else { return false };
@@ -131,8 +134,8 @@ pub fn specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
     })
 }
 
-/// Returns the specifications of the agents that exist, ordered by name. An edit that is concurrent
-/// with a removal leaves a specification without an intent, and that is no agent.
+/// Returns the specifications of the agents that exist, ordered by name. If one user edits an agent
+/// while another removes it, a specification without an intent can remain. Those are skipped.
 pub fn agent_specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
     specs(gossip).filter(move |spec| intent_of(gossip, &spec.name).is_some())
 }
@@ -183,15 +186,15 @@ pub(super) fn amend(
 ) {
     let Some((stamp, _)) = requested_intent(gossip, name) else { return };
 
-    let unchanged = Amendment { of: stamp, finished: false, moves: 0, pin: None };
-    let mut amendment = amendment_of(gossip, name).unwrap_or(unchanged);
+    let empty_amendment = Amendment { of: stamp, finished: false, moves: 0, pin: None };
+    let mut amendment = amendment_of(gossip, name).unwrap_or(empty_amendment);
     change(&mut amendment);
 
     let value = SharedValue::Amendment(Arc::new(amendment));
     out.write_shared(SharedKey::Amendment(name.clone()), value);
 }
 
-/// Returns the amendment under `name`, unless it has lapsed.
+/// Returns the amendment under `name`, unless a user has written a newer intent since.
 fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
     let value = gossip.shared().get(&SharedKey::Amendment(name.clone()))?;
     let SharedValue::Amendment(amendment) = value else { return None };
@@ -200,8 +203,10 @@ fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
     if stamp == amendment.of { Some(**amendment) } else { None }
 }
 
-/// Returns the intent of a user that applies to `name`, with its stamp. For a replica without a
-/// separate intent, that is the common one, with the generation 0.
+/// Returns the intent that a user wrote for `name`, with its stamp and without any amendment.
+///
+/// A replica without an intent of its own gets a copy of the common one. The copy's generation is
+/// zero, because `replica_state` adds the common generation to it.
 fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
     if let Some(own_intent) = stored_intent(gossip, name) {
         return Some(own_intent);

@@ -35,7 +35,7 @@ pub struct FailoverTarget {
 }
 
 impl DecisionInputs<'_> {
-    /// Explains the placement of an agent.
+    /// Explains the placement of an agent. For `settled`, see [`Self::waiting_reasons`].
     #[must_use]
     pub fn explain(&self, desired: &DesiredState<'_>, settled: bool) -> Explanation {
         let mut ratings = self.rate_nodes(desired);
@@ -76,7 +76,8 @@ impl DecisionInputs<'_> {
         }
 
         let mut holds = self.hold_reasons(desired);
-        match self.choose(desired, false) {
+        let as_steward = false;
+        match self.choose(desired, as_steward) {
             TargetChoice::Nowhere(hold) => holds.push(hold),
             // The target is of no interest while something else holds the agent back.
             _ if !holds.is_empty() => {}
@@ -132,7 +133,8 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
         lost: NodeId,
     ) -> Result<NodeId, HoldReason> {
-        // The data of an agent that travels with its computer is taken over only by choice.
+        // An agent with data that is pinned to a laptop waits for that laptop's return, unless its
+        // specification explicitly allows a takeover.
         let awaits_data = desired.intent.pin == Some(lost)
             && desired.travels(self.view)
             && desired.spec.class != PartitionClass::AnyPartition
@@ -146,7 +148,9 @@ impl DecisionInputs<'_> {
             return Err(HoldReason::Minority(side));
         }
 
-        match self.choose_capable(desired, true) {
+        // Some agents are placed by a single member, the steward. Predict what it would choose.
+        let as_steward = true;
+        match self.choose_capable(desired, as_steward) {
             TargetChoice::Node(node) => Ok(node),
             TargetChoice::Assign(nodes) => match nodes.as_slice() {
                 [node] => Ok(*node),
@@ -210,9 +214,9 @@ impl DecisionInputs<'_> {
                 title(node)
             ),
             HoldReason::NoQuorum(voters) => format!(
-                "too few computers are reachable: {} of {} needed",
-                voters.have,
-                voters.need.max(1)
+                "too few computers are reachable: the cluster needs {} and has {}",
+                voters.need.max(1),
+                voters.have
             ),
             HoldReason::Lease(Some(node)) => {
                 format!("{} may still run it; starts when that lease ends", title(node))
@@ -228,7 +232,7 @@ impl DecisionInputs<'_> {
                 format!("placement is frozen: waits for {}", title(node))
             }
             HoldReason::Away => "may run at home, and this computer is away".to_owned(),
-            HoldReason::Nowhere => "no eligible computer".to_owned(),
+            HoldReason::Nowhere => "no computer can run it".to_owned(),
             HoldReason::OnlyOn { node, causes } => {
                 format!("can only run on {}: {causes}", title(node))
             }

@@ -2,14 +2,17 @@
 //! the preconditions of a start.
 //!
 //! The lineage is the ancestry of all snapshots of an agent's data folder. Every member derives it
-//! from the published records, to decide where the agent may start without losing data. The labels
-//! D1 to D7 refer to the invariants in `data_folders`.
+//! from the published records, to decide where the agent may start without losing data. This
+//! enforces the invariants that are listed in `data_folders`.
 //!
 //! - A *data set* is the data of one agent from its creation on. An earlier agent of the same name
 //!   had another data set.
 //! - A *tip* is a snapshot without a descendant. The *head* is the tip that the agent continues
 //!   from, and the other tips of the data set are *conflicts*.
 //! - The *holder* is the node that used the folder last. Each new holder has a higher *term*.
+//! - A folder is *open* while it may have changes that are in no snapshot. It is *closed* once the
+//!   agent has stopped and a final snapshot was taken.
+//! - A member is *present* while it is online, and *absent* otherwise.
 
 mod originals;
 
@@ -42,10 +45,10 @@ pub struct Lineage<'a> {
     /// Tips on present members, of all data sets.
     tips: Vec<&'a DataSnapshot>,
     head: Option<&'a DataSnapshot>,
-    /// Node that is ready to replace the files.
+    /// Node that is about to overwrite the files at a user's request, as in a restore.
     replacing: Option<NodeId>,
-    /// Member with the first files of the data set, while no record shows them.
-    origin: Option<NodeId>,
+    /// Member that imported the agent's initial data, for as long as its record has not arrived.
+    importer: Option<NodeId>,
     /// See [`AgentSpec::home_of_data`].
     original_node: Option<NodeId>,
 }
@@ -55,7 +58,7 @@ pub struct Lineage<'a> {
 pub enum DataGate {
     /// Any node may start from the head.
     Open,
-    /// This holder has changes of which it cannot take a snapshot, so no other node may start.
+    /// Only this holder may start the agent, because it has changes that it failed to snapshot.
     Only(NodeId),
     /// This present node has not reported the last snapshot of its folder yet.
     Closing(NodeId),
@@ -79,8 +82,8 @@ impl<'a> Lineage<'a> {
         }
 
         let holder = latest_holder(&records, set);
-        let origin = match &desired {
-            Some(desired) if holder.is_none() => origin(desired, view),
+        let importer = match &desired {
+            Some(desired) if holder.is_none() => importer_of(desired, view),
             _ => None,
         };
 
@@ -94,7 +97,7 @@ impl<'a> Lineage<'a> {
             head: None,
             replacing: None,
             original_node: desired.as_ref().and_then(|desired| desired.spec.home_of_data()),
-            origin,
+            importer,
         };
 
         // Each of these fields is derived from the ones before it.
@@ -112,7 +115,8 @@ impl<'a> Lineage<'a> {
                 continue;
             }
 
-            // Precedence is not transitive, so a tip that was set aside must not displace a third.
+            // `prevails_over` is not transitive: a tip that has already lost to one tip could still
+            // beat a third, and so become the head again. We therefore skip such tips entirely.
             let is_overruled = self.tips.iter().any(|other| other.overrules(tip));
             if !is_overruled && head.is_none_or(|head| tip.prevails_over(head)) {
                 head = Some(tip);
@@ -122,7 +126,7 @@ impl<'a> Lineage<'a> {
         head
     }
 
-    /// Returns the tips in an order that is the same on every node.
+    /// Merges the tips of all present members, in an order that is the same on every node.
     fn maximal_tips(&self) -> Vec<&'a DataSnapshot> {
         let mut tips: Vec<&DataSnapshot> = Vec::new();
         for tip in self.present().flat_map(|(_, record)| &record.tips) {
@@ -221,7 +225,8 @@ impl<'a> Lineage<'a> {
         self.records.iter().copied().filter(|(node, _)| self.view.membership.is_present(*node))
     }
 
-    /// Returns the patterns of the excluded files that any member, present or not, has set aside.
+    /// Returns the patterns of files that are excluded from snapshots, and that some member,
+    /// present or not, has set aside on its disk.
     pub(crate) fn stashed(&self) -> impl Iterator<Item = &'a String> {
         self.records.iter().flat_map(|&(_, record)| &record.stashed)
     }
@@ -281,7 +286,8 @@ impl<'a> Lineage<'a> {
     /// Returns the latest version on a present member that contains `ancestor`.
     #[must_use]
     pub fn latest_from(&self, ancestor: &Version) -> Option<Version> {
-        // Edits to original folders wait for a person (D7), so they are no continuation.
+        // Skip edits that a person made to a stack's own folders while it ran elsewhere. The agent
+        // never continues from those unless that person decides so.
         let conflicts = self.conflicts().filter(|tip| tip.precedence.edits.is_none());
         for tip in self.head.into_iter().chain(conflicts) {
             if tip.version.descends_from(ancestor) {
@@ -293,7 +299,7 @@ impl<'a> Lineage<'a> {
         if ancestor.is_empty() { Some(ancestor.clone()) } else { None }
     }
 
-    /// Returns the precondition of a start (D1, D2).
+    /// Returns where the agent may start now without losing data, or which node it has to wait for.
     #[must_use]
     pub fn gate(&self) -> DataGate {
         match self.replacing {
@@ -307,9 +313,9 @@ impl<'a> Lineage<'a> {
         self.replacing.is_some()
     }
 
-    /// Returns the precondition of a new snapshot after the head.
+    /// Like [`Self::gate`], but ignores a pending replacement of the files.
     pub(crate) fn holder_gate(&self) -> DataGate {
-        // An open folder may have changes that are in no snapshot yet (D2).
+        // An open folder may have changes that are in no snapshot yet, so wait for it to close.
         for (node, record) in self.present() {
             if self.has_open_folder(record) && record.failure.is_none() {
                 return DataGate::Closing(node);
@@ -317,7 +323,7 @@ impl<'a> Lineage<'a> {
         }
 
         let Some(holder) = self.holder else {
-            return self.origin.map_or(DataGate::Open, DataGate::Awaits);
+            return self.importer.map_or(DataGate::Open, DataGate::Awaits);
         };
         let node = holder.node;
 
@@ -331,7 +337,8 @@ impl<'a> Lineage<'a> {
             };
         }
 
-        // After a split, another member may report the holder before its own record arrives.
+        // After a network split, we may hear of the holder from a third member first. Wait for the
+        // holder's own record, which lists its snapshots.
         let Some(record) = self.record(node) else { return DataGate::Closing(node) };
         if record.holder.as_ref() != Some(holder) {
             return DataGate::Closing(node);
@@ -348,7 +355,7 @@ impl<'a> Lineage<'a> {
     }
 
     /// Whether the present members have data from which the agent may continue, although `holder`
-    /// is absent (D1).
+    /// is absent. In each state, `last` is the holder's last known version.
     fn may_continue_without(&self, holder: &Holder) -> bool {
         let LocalView { roster, membership, .. } = self.view;
         let is_member = roster.role(holder.node).is_some();
@@ -357,6 +364,7 @@ impl<'a> Lineage<'a> {
             HolderState::Released(last) => self.latest_from(last).is_some(),
             // A later snapshot shows that the holder has run again since it was declared lost.
             HolderState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
+            // A holder that is still a member may have reopened the folder without our knowledge.
             HolderState::Closed(last) => !is_member && self.latest_from(last).is_some(),
             // The holder never closed its folder. If a person removed it from the cluster, its loss
             // is accepted; all members must be present, so that none hides newer data.
@@ -389,8 +397,8 @@ impl<'a> Lineage<'a> {
         }
     }
 
-    /// Returns the data with which an instance on `me` continues in the open folder of its
-    /// predecessor; `None` if the folder has to be closed first.
+    /// Returns the data for a new instance on `me` that simply keeps using the folder that the
+    /// previous instance left open; `None` if the folder has to be closed first.
     pub(crate) fn continuation_on(&self, me: NodeId) -> Option<DataStart> {
         let record = self.record(me)?;
         let folder = record.folder.as_ref()?;
@@ -433,10 +441,11 @@ impl<'a> Lineage<'a> {
         if folder.holder.term == holder.term { Some(node) } else { None }
     }
 
-    /// Returns `true` if the instance that runs on `me` has to stop, because it has a successor or
-    /// other data prevails over its last snapshot.
+    /// Whether the instance on `me` has to stop, because another node has become the holder or has
+    /// data that prevails over ours.
     ///
-    /// The snapshot taken after its end then decides where the agent continues (D3).
+    /// Stopping takes a final snapshot. Only then can the two sides be compared exactly, to decide
+    /// which one the agent continues from.
     #[must_use]
     pub fn is_displaced(&self, me: NodeId) -> bool {
         let Some(record) = self.record(me) else { return false };
@@ -446,12 +455,12 @@ impl<'a> Lineage<'a> {
         }
 
         let is_other_data_set = !self.is_current(&folder.version);
-        let has_successor = self.holder.is_some_and(|holder| holder.term > folder.holder.term);
+        let has_later_holder = self.holder.is_some_and(|holder| holder.term > folder.holder.term);
         let is_outranked =
             self.head.is_some_and(|head| !folder.version.descends_from(&head.version));
         let can_take_snapshot = record.failure.is_none();
 
-        is_other_data_set || has_successor || (is_outranked && can_take_snapshot)
+        is_other_data_set || has_later_holder || (is_outranked && can_take_snapshot)
     }
 }
 
@@ -475,17 +484,19 @@ fn latest_holder<'a>(
     latest
 }
 
-/// Returns the member that gave an agent its first files. Its record may arrive after the agent.
-fn origin(desired: &DesiredState<'_>, view: LocalView<'_>) -> Option<NodeId> {
-    // A node that is alone has all records.
-    if !desired.intent.has_first_data || view.roster.iter().nth(1).is_none() {
+/// Returns the member that imported the agent's initial data, if it has any. We may hear of the
+/// agent before we hear of that data, and must not start it with an empty folder in the meantime.
+fn importer_of(desired: &DesiredState<'_>, view: LocalView<'_>) -> Option<NodeId> {
+    // A node that is alone has no records to wait for.
+    let is_alone = view.roster.iter().nth(1).is_none();
+    if !desired.intent.has_first_data || is_alone {
         return None;
     }
 
     let versions = versions_of(view.gossip, &desired.spec.name);
     let first = versions.first()?;
 
-    // Replicas that were added later have no first files.
+    // Replicas that were added later have no initial data.
     let existed_at_first =
         first.number == 1 && first.spec.instances().any(|instance| instance == desired.name);
     if !existed_at_first {

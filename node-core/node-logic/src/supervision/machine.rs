@@ -2,8 +2,10 @@
 //!
 //! Most events only mark the affected agents as dirty. `reconcile` then makes one decision for each
 //! dirty agent and carries it out, by writing effects to the outbox. An agent that cannot start yet
-//! waits until a relevant change or the next periodic sweep marks it again. The labels S1 to S17
-//! refer to the invariants in `supervision`.
+//! waits until a relevant change or the next periodic sweep marks it again.
+//!
+//! After a start or a pause, the node does not know which agents run elsewhere. It starts none
+//! until it has *settled*: it has synchronized with the other members, or has given up waiting.
 
 mod changes;
 mod instances;
@@ -68,14 +70,16 @@ impl<'a> LocalView<'a> {
         SecretRights { shared: self.gossip.shared(), roster: self.roster }
     }
 
-    /// Returns `true` if a member, present or not, is a portable computer.
+    /// Returns `true` if a member, online or not, is a portable computer.
     #[must_use]
     pub fn is_portable(self, node: NodeId) -> bool {
         self.gossip.shared().get(&SharedKey::Portable(node)) == Some(&SharedValue::Portable)
     }
 
-    /// Returns `true` if this node is probably cut off. The silence of portable computers counts as
-    /// evidence only if this node has also lost its witness, the router or link that it watches.
+    /// Whether this node is probably cut off, because all other members have fallen silent.
+    ///
+    /// Laptops come and go, so their silence only counts if this node has also lost its witness:
+    /// the router or network link that it watches.
     #[must_use]
     pub fn is_isolated(self) -> bool {
         let is_offline = self.membership.has_lost_witness(self.now);
@@ -93,7 +97,8 @@ pub struct Supervision {
     hosted: BTreeMap<Name, HostedAgent>,
     /// Agents whose state or intent changed since their last evaluation.
     dirty: BTreeSet<Name>,
-    /// Agents that should run and have no present host, but that this node cannot start now.
+    /// Agents that were told to wait, usually because they cannot start yet. Appending this set to
+    /// `dirty` has them all evaluated again.
     waiting: BTreeSet<Name>,
     holders: ReportingNodes,
     moves: MoveTracker,
@@ -106,21 +111,20 @@ pub struct Supervision {
     ended_agents: BTreeMap<Name, Arc<AgentStatus>>,
     /// Agents whose programs cannot run on this node.
     start_failures: BTreeMap<Name, FailedStart>,
-    /// Time until which placements wait for digests of members (S3); `None` once this node has
-    /// settled.
+    /// Time at which this node gives up waiting for the members; `None` once it has settled.
     settles_at: Option<Instant>,
     /// Start of the current wait for members.
     waiting_since: Instant,
-    /// Members whose digests were compared since `waiting_since`.
+    /// Members with which this node has synchronized since `waiting_since`.
     synced: BTreeSet<NodeId>,
     /// Restart times of agents in back-off.
     restart_timers: BTreeSet<(Instant, Name)>,
-    /// Replaced services of this node that still finish their requests, with the time at which each
-    /// is stopped.
+    /// Services that have moved to another node, but may finish their open requests here until the
+    /// given time.
     finishing: BTreeMap<Name, Instant>,
-    /// Instances that an update has set aside, until their end.
+    /// Instances that an update no longer needs, but that have not exited yet.
     retired: BTreeMap<(Name, Epoch), successors::RetiredInstance>,
-    /// Second instances of services whose nodes are suspect (S14).
+    /// Stand-ins for services whose nodes have fallen silent.
     spares: Spares,
     stacks: LocalStacks,
     /// Time of the next sweep.
@@ -170,7 +174,7 @@ impl Supervision {
         }
     }
 
-    /// Returns the present host of `name`, with the status. If several nodes report the agent, an
+    /// Returns the online host of `name`, with the status. If several nodes report the agent, an
     /// active instance ranks first, then the higher epoch.
     #[must_use]
     pub fn holder<'a>(
@@ -181,19 +185,20 @@ impl Supervision {
         self.holders.holder(name, view)
     }
 
-    /// Returns the present node that prepares to receive the state of `name`.
+    /// Returns the online node that prepares to receive the state of `name`.
     #[must_use]
     pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
         self.holders.migration_target(name, view)
     }
 
     /// Returns `true` if this node has synchronized with the members, or waited long enough to
-    /// start agents again (S3).
+    /// start agents again.
     pub(crate) fn is_settled(&self) -> bool {
         self.settles_at.is_none() && !self.is_resuming
     }
 
-    /// Returns `true` if this node starts agents: it has settled, and no partition is healing (S7).
+    /// Whether this node may start agents. It must have settled, and must not be in the middle of
+    /// reconnecting after a partition, when it knows the agents of only some members.
     #[must_use]
     pub fn may_place(&self, view: LocalView<'_>) -> bool {
         self.is_settled() && !self.partition.is_healing(view)
@@ -339,12 +344,15 @@ impl Supervision {
                 self.on_incoming_agent(now, name, *epoch, *generation, view, out);
             }
             InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
-            InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
+            InternalEvent::AgentReleased(name) => {
+                let replacement = None;
+                self.stop(now, name, replacement, out);
+            }
             _ => {}
         }
     }
 
-    /// Handles a comparison of digests with a member, whose records are then complete.
+    /// Handles the end of a synchronization, after which we have all records of `node`.
     fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
         if view.membership.is_present(node) {
             self.holders.end_return(node);
@@ -421,7 +429,7 @@ impl Supervision {
         self.dirty.append(&mut self.waiting);
     }
 
-    /// Returns the time of the next restart. Nothing restarts before this node has settled (S3).
+    /// Returns the time of the next restart. Nothing restarts before this node has settled.
     fn next_restart(&self) -> Option<Instant> {
         if !self.is_settled() {
             return None;
@@ -456,7 +464,8 @@ impl Supervision {
         let may_place = self.may_place(view);
 
         for name in std::mem::take(&mut self.dirty) {
-            // A node that has just offered to retry a failed start waits for competing offers.
+            // If we have just offered to retry a failed start, other nodes may have done the same.
+            // We hold back until their offers have arrived, so that only one node starts the agent.
             let is_announcing =
                 self.start_failures.get(&name).is_some_and(FailedStart::is_announced);
             let inputs = self.decision_inputs(view, &candidates);
@@ -492,7 +501,10 @@ impl Supervision {
             Decision::Wait => {
                 self.waiting.insert(name.clone());
             }
-            Decision::Stop => self.stop(now, name, None, out),
+            Decision::Stop => {
+                let replacement = None;
+                self.stop(now, name, replacement, out);
+            }
             Decision::GiveUp(fault) => self.give_up(now, name, fault, out),
             Decision::Restart => {
                 let Some(hosted) = self.hosted.get(name) else { return };
@@ -506,6 +518,8 @@ impl Supervision {
                 self.start(now, spec, generations, reason, out);
             }
             Decision::Claim(spec) => {
+                // Request the lease of an exclusive agent, unless we have done so already. A fresh
+                // epoch serves as the id of the request.
                 self.waiting.insert(name.clone());
                 if !self.agent_leases.has_claim(name) {
                     let claim = out.epoch(now);

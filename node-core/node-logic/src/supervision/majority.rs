@@ -1,9 +1,9 @@
 //! Majority of this node's partition, and the time for which a lost partition may still run agents.
 //!
-//! An agent of class `majority_only` must never run on both sides of a network split (S6). The
-//! minority stops its instance as soon as it notices the split. The majority cannot observe that,
-//! so it waits for a safety margin before it starts the agent. This file tracks the times from
-//! which that margin is measured.
+//! An agent of class `majority_only` must never run on both sides of a network split (invariant S6
+//! in `supervision`). The minority stops its instance as soon as it notices the split. The majority
+//! cannot observe that, so it waits for a safety margin before it starts the agent. This file
+//! tracks the times from which that margin is measured.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -51,8 +51,8 @@ enum MajorityState {
     Minority,
     /// The partition has had a majority since this time.
     Majority(Instant),
-    /// All members were reachable when the first agent that requires a majority appeared: no other
-    /// partition could run such an agent.
+    /// All members were reachable when the first `majority_only` agent was created. No other
+    /// partition can be running such an agent, so no safety margin is needed.
     Whole,
 }
 
@@ -60,8 +60,8 @@ impl PartitionTracker {
     /// Time between the end of the grace period and the end of the agent. It covers one second from
     /// SIGTERM to SIGKILL, and one for a late report.
     pub(super) const KILL_TIMEOUT: Duration = Duration::from_millis(2_000);
-    /// Maximum time from the connection of a member to its second heartbeat, which makes it
-    /// present.
+    /// Maximum time from a member's connection to its second heartbeat, after which it counts as
+    /// online.
     const MAX_RETURN_TIME: Duration = HEARTBEAT_INTERVAL.saturating_mul(2);
     /// Maximum time between the returns of two members after a partition heals: the longest delay
     /// between dial attempts, plus two heartbeats.
@@ -78,7 +78,7 @@ impl PartitionTracker {
         }
     }
 
-    /// Records that a member became present or absent.
+    /// Records that a member came online or went offline.
     pub fn record_liveness(&mut self, node: NodeId, liveness: Liveness, view: LocalView<'_>) {
         let at = view.now.at;
         match liveness {
@@ -98,10 +98,10 @@ impl PartitionTracker {
         }
     }
 
-    /// Returns `true` while a partition heals (S7).
+    /// Returns `true` while a partition heals.
     ///
-    /// Silent members return one by one, and an agent that runs on none of the returned members may
-    /// run on one that is still silent.
+    /// Members reconnect one by one. An agent that seems to run nowhere may well be running on a
+    /// member that is about to reconnect, so no agents are started during this time.
     #[must_use]
     pub fn is_healing(&self, view: LocalView<'_>) -> bool {
         let now = view.now.at;
@@ -153,8 +153,8 @@ impl PartitionTracker {
         self.losses.get(&node).map_or(self.started, |loss| loss.at)
     }
 
-    /// Returns the time after the loss of a member for which the opposite partition may still run
-    /// an instance: until it has noticed the loss, and its host has stopped the agent.
+    /// Returns the safety margin: the longest time that the other side of a split may need to
+    /// notice the split and stop the agent.
     #[must_use]
     pub fn margin(spec: &AgentSpec) -> Duration {
         SILENCE_TIMEOUT + DETECT_INTERVAL + STALL_THRESHOLD + spec.stop_grace() + Self::KILL_TIMEOUT
@@ -171,8 +171,8 @@ pub struct PartitionSide {
 }
 
 impl PartitionSide {
-    /// Counts the members that have not left. Portable computers count only in a cluster without a
-    /// fixed one, so that their absence stops nothing.
+    /// Counts the members that have not shut down. Laptops count only if there is no stationary
+    /// computer, so that taking a laptop away does not cost the cluster its majority.
     #[must_use]
     pub fn of(
         members: impl Iterator<Item = (NodeId, MemberReachability)>,
@@ -193,7 +193,7 @@ impl PartitionSide {
             }
         }
 
-        // After all fixed computers have left, one of them has to return.
+        // If all stationary computers have shut down, report "0 of 1", since one has to return.
         Self { members: side.members.max(1), ..side }
     }
 
@@ -219,8 +219,8 @@ impl DecisionInputs<'_> {
             .any(|member| member.node != self.me && member.reachability != MemberReachability::Left)
     }
 
-    /// Returns the time for which an unreachable member may still run an agent that requires a
-    /// majority; `None` if it cannot.
+    /// Returns what is left of the safety margin for a `majority_only` agent; `None` if the agent
+    /// may start now.
     ///
     /// An unreachable member runs the agent until it has noticed the loss and stopped the agent. A
     /// newly gained majority waits for the same time, because its members may become unreachable
@@ -236,7 +236,7 @@ impl DecisionInputs<'_> {
         let latest_loss = self
             .candidates
             .iter()
-            .filter(|member| self.may_run_on(member))
+            .filter(|member| self.may_run_agents_unseen(member))
             .map(|member| self.partition.loss_time(member.node))
             .max();
 
@@ -250,7 +250,7 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if a member may run agents unseen: it is unreachable, did not leave, and its
     /// process is not known to be gone.
-    fn may_run_on(&self, candidate: &PlacementCandidate<'_>) -> bool {
+    fn may_run_agents_unseen(&self, candidate: &PlacementCandidate<'_>) -> bool {
         let is_process_gone = self
             .view
             .membership

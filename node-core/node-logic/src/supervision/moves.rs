@@ -95,7 +95,8 @@ impl MoveTracker {
             return;
         }
 
-        // The record of an absent node stays as it was, so it counts only if it is news.
+        // An offline node's last record says "running" forever. We accept it only if it is about a
+        // newer instance than the one we know, or it would overwrite what we have learned since.
         let known_epoch = self.last_runs.get(name).map(|last| last.epoch);
         let running = holders.all(name, view.gossip).filter(|(node, status)| {
             let is_running = matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating);
@@ -135,8 +136,8 @@ impl MoveTracker {
             let fallback = if is_preferred { MoveCause::Return } else { MoveCause::Placement };
             (last.node, departure_cause(last.node, loss, view).unwrap_or(fallback))
         } else if desired.intent.moves > 0 {
-            // A new pin has restarted the agent.
-            interruption(me, &desired, last, view)
+            // The agent was restarted because it was pinned to another node.
+            interrupted_move(me, &desired, last, view)
                 .unwrap_or_else(|| (last.node, pin_cause(me, &desired, last, view)))
         } else {
             // A user restarted or replaced the agent.
@@ -158,13 +159,13 @@ impl MoveTracker {
     }
 }
 
-/// Returns the reason why `node` runs no agents; `None` if it is present and keeps its agents.
+/// Returns why `node` has given up its agents; `None` if it is online and keeps them.
 fn departure_cause(node: NodeId, loss: Option<Loss>, view: LocalView<'_>) -> Option<MoveCause> {
     if view.roster.role(node).is_none() {
         return Some(MoveCause::LeftCluster);
     }
 
-    let stated_cause = match view.gossip.record_of(node, &NodeRecordKey::Migration) {
+    let published_cause = match view.gossip.record_of(node, &NodeRecordKey::Migration) {
         Some(NodeRecord::Migration(status)) => status.cause,
         _ => None,
     };
@@ -172,9 +173,9 @@ fn departure_cause(node: NodeId, loss: Option<Loss>, view: LocalView<'_>) -> Opt
 
     match view.membership.state(node) {
         PeerState::Sleeping => Some(MoveCause::Sleep),
-        PeerState::Left => stated_cause.or(Some(MoveCause::Shutdown)),
+        PeerState::Left => published_cause.or(Some(MoveCause::Shutdown)),
         _ if is_away => Some(MoveCause::LeftHome),
-        PeerState::Alive | PeerState::Suspect => stated_cause,
+        PeerState::Alive | PeerState::Suspect => published_cause,
         PeerState::Down | PeerState::Unseen => match loss {
             Some(Loss::Seen { .. }) => Some(MoveCause::Lost),
             _ => Some(MoveCause::Unreachable),
@@ -182,9 +183,9 @@ fn departure_cause(node: NodeId, loss: Option<Loss>, view: LocalView<'_>) -> Opt
     }
 }
 
-/// Detects a move to another node that was interrupted because its target or its source departed.
-/// Returns the departed node and the cause, which is then the reason why the agent starts here.
-fn interruption(
+/// Explains why an agent starts here although it was being moved to a third node: the target or the
+/// source dropped out during the move. Returns that node, and why it dropped out.
+fn interrupted_move(
     me: NodeId,
     desired: &DesiredState<'_>,
     last: &LastRun,
@@ -227,7 +228,8 @@ fn pin_cause(
     if is_planned {
         MoveCause::Rebalance
     } else if desired.spec.replica_count() > 1 {
-        // A node spreads its replicas by the same pin that its user would set.
+        // We can't tell whether the node itself or its user set the pin. For a replica, we assume
+        // that the node did, in order to spread the replicas evenly.
         MoveCause::Placement
     } else {
         MoveCause::Requested

@@ -16,11 +16,11 @@ use crate::{gossip::GossipState, supervision::spec_of};
 /// Index of the relations between specifications; without relations it is empty and costs nothing.
 #[derive(Clone, Debug, Default)]
 pub struct Relations {
-    /// Relations by the agent that states them.
-    published: BTreeMap<Name, PublishedRelations>,
-    /// Agents that depend on an agent, or must run on its node.
+    /// The relations in each agent's specification. The three maps below are the reverse index.
+    declared: BTreeMap<Name, DeclaredRelations>,
+    /// For each agent, the agents that depend on it or must run on the same node.
     followers: BTreeMap<Name, BTreeSet<Name>>,
-    /// Agents that must not share the node of an agent.
+    /// For each agent, the agents that must not run on the same node.
     anti_affine: BTreeMap<Name, BTreeSet<Name>>,
     /// Members of each supervision group.
     groups: BTreeMap<Name, BTreeSet<Name>>,
@@ -28,9 +28,9 @@ pub struct Relations {
     majority: BTreeSet<Name>,
 }
 
-/// Relations that one specification states.
+/// Relations that one specification declares.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct PublishedRelations {
+struct DeclaredRelations {
     /// Agents that this agent depends on, or must share a node with.
     follows: BTreeSet<Name>,
     anti_affine: BTreeSet<Name>,
@@ -46,13 +46,13 @@ impl Relations {
             self.majority.remove(name);
         }
 
-        let published =
-            spec.map(PublishedRelations::from_spec).filter(|published| !published.is_empty());
-        if self.published.get(name) == published.as_ref() {
+        let declared =
+            spec.map(DeclaredRelations::from_spec).filter(|declared| !declared.is_empty());
+        if self.declared.get(name) == declared.as_ref() {
             return;
         }
 
-        if let Some(old) = self.published.remove(name) {
+        if let Some(old) = self.declared.remove(name) {
             for leader in &old.follows {
                 remove(&mut self.followers, leader, name);
             }
@@ -64,7 +64,7 @@ impl Relations {
             }
         }
 
-        if let Some(new) = published {
+        if let Some(new) = declared {
             for leader in &new.follows {
                 insert(&mut self.followers, leader, name);
             }
@@ -74,7 +74,7 @@ impl Relations {
             if let Some(group) = &new.group {
                 insert(&mut self.groups, group, name);
             }
-            self.published.insert(name.clone(), new);
+            self.declared.insert(name.clone(), new);
         }
     }
 
@@ -82,8 +82,8 @@ impl Relations {
     #[must_use]
     pub fn affected_by(&self, name: &Name) -> BTreeSet<Name> {
         let mut affected = self.followers.get(name).cloned().unwrap_or_default();
-        if let Some(published) = self.published.get(name)
-            && let Some(group) = &published.group
+        if let Some(declared) = self.declared.get(name)
+            && let Some(group) = &declared.group
         {
             affected.extend(self.members(group).cloned());
         }
@@ -91,10 +91,10 @@ impl Relations {
         affected
     }
 
-    /// Returns `true` if no specification states a relation.
+    /// Returns `true` if no specification declares a relation.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.published.is_empty()
+        self.declared.is_empty()
     }
 
     /// Returns `true` if any agent requires a majority.
@@ -114,7 +114,7 @@ impl Relations {
     }
 }
 
-impl PublishedRelations {
+impl DeclaredRelations {
     fn from_spec(spec: &AgentSpec) -> Self {
         let dependencies = spec.depends_on.iter().map(|dependency| &dependency.on);
         Self {
@@ -142,8 +142,9 @@ fn remove(table: &mut BTreeMap<Name, BTreeSet<Name>>, key: &Name, name: &Name) {
     }
 }
 
-/// Returns the cycle through which `spec` would wait for itself, if any: along dependencies, agents
-/// that must share a node, and siblings with a lower start order.
+/// Returns a cycle through which `spec` would wait for itself, if there is one. An agent waits for
+/// its dependencies, for agents that it must share a node with, and for the agents that start
+/// before it in its supervision group.
 #[must_use]
 pub(super) fn cycle(
     spec: &AgentSpec,
@@ -156,6 +157,8 @@ pub(super) fn cycle(
 
     while let Some(path) = paths.pop() {
         let Some(last) = path.last() else { continue };
+
+        // `spec` has not been stored yet, so a lookup would find its old version at best.
         let dependent: &AgentSpec = if *last == spec.name {
             spec
         } else {

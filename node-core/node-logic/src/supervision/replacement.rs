@@ -1,8 +1,9 @@
 //! State of a replacement of an agent's files, as every node derives it.
 //!
 //! A restore or a rollback *replaces* the files in an agent's data folder. The order is a shared
-//! value, which the executing node overwrites with the outcome. An order is valid only for the data
-//! set and the *holder* (the node that used the folder last) that it was written for.
+//! value, which the executing node overwrites with the outcome. An order *lapses* if another node
+//! takes over the data first, or if the agent is recreated with new data. Executing it that late
+//! would undo work that the user did not know about.
 
 use covey_types::{
     hlc::Stamp,
@@ -15,7 +16,7 @@ use crate::{
     supervision::{Lineage, LocalView},
 };
 
-/// Returns the latest replacement of an agent's files, with its stamp.
+/// Returns the latest replacement of an agent's files, with the time and author of that record.
 pub(crate) fn replacement_of<'a>(
     gossip: &'a GossipState,
     name: &Name,
@@ -25,7 +26,7 @@ pub(crate) fn replacement_of<'a>(
     Some((gossip.shared().stamp(&key)?, &**record))
 }
 
-/// Returns the order that has no outcome yet, with its signer.
+/// Returns the order that has no outcome yet, with the node that gave it.
 pub(crate) fn open_order<'a>(
     gossip: &'a GossipState,
     name: &Name,
@@ -36,13 +37,13 @@ pub(crate) fn open_order<'a>(
     Some((stamp.node, &**order))
 }
 
-/// Returns `true` if the agent has had another holder or data set since the order.
+/// Whether the agent's data has been taken over or recreated since the order was given.
 pub(crate) fn has_lapsed(order: &ReplacementOrder, lineage: &Lineage<'_>) -> bool {
     let holder = lineage.holder().map(|holder| (holder.node, holder.term));
     !lineage.is_current(&order.head) || holder != order.holder
 }
 
-/// Returns the present node that has prepared a replacement, but not published its snapshot yet.
+/// Returns the online node that has prepared a replacement, but not published its snapshot yet.
 /// For a rollback, the executor is returned as soon as the order exists.
 pub(super) fn replacing_node(
     name: &Name,
@@ -52,13 +53,16 @@ pub(super) fn replacing_node(
     let (stamp, record) = replacement_of(view.gossip, name)?;
     let (node, id) = match record {
         ReplacementRecord::Ordered(order) if !has_lapsed(order, lineage) => {
-            // The earlier version of a rollback must not start on the present files.
-            if order.replacement.fork.is_some() && view.membership.is_present(order.executor) {
+            // A rollback also brings back an older program, which must not start on the newer
+            // files. The agent is therefore held back even before the replacement is prepared.
+            let is_rollback = order.replacement.fork.is_some();
+            if is_rollback && view.membership.is_present(order.executor) {
                 return Some(order.executor);
             }
             (order.executor, order.replacement.id)
         }
-        // The outcome may arrive before the record with the snapshot.
+        // We may hear of the success before we hear of the resulting snapshot. The agent has to
+        // wait for that snapshot, so check the executor's own record below.
         ReplacementRecord::Done { id, .. } => (stamp.node, *id),
         ReplacementRecord::Ordered(_) | ReplacementRecord::Failed { .. } => return None,
     };

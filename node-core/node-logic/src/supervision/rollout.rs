@@ -1,9 +1,9 @@
 //! Decisions of this node about its instances during an update.
 //!
 //! Each instance of a new version has to pass a *trial*: it must start and keep running for a short
-//! time. Replicas take their trials in turn, and one failure ends the update. If both versions can
-//! share a node, the new instance starts beside the old one as its *successor*, and takes over the
-//! name only after its trial.
+//! time. Replicas take their trials in turn. One failure ends the update, and brings back the last
+//! good version, the *fallback*. If both versions can share a node, the new instance starts beside
+//! the old one as its *successor*, and takes over the name only after its trial.
 
 use std::{sync::Arc, time::Duration};
 
@@ -23,8 +23,8 @@ use crate::supervision::{
     update::{FailedTrial, may_share_node},
 };
 
-/// Shortest trial of a newer image in an automatic update. It is long enough for a service that
-/// crashes within a minute of each start to do so three times, and thus to count as crashing.
+/// Length of the trial when an automatic update installs a newer image. A service counts as failing
+/// after three crashes, so this catches one that crashes up to a minute after each start.
 const UNATTENDED_TRIAL_TIME: Duration = Duration::from_mins(3);
 
 /// Step of this node in the update of an instance.
@@ -34,9 +34,9 @@ pub(super) enum UpdateStep {
     Adopt(Arc<AgentSpec>),
     /// Stops the instance, and then starts one of this specification.
     Replace(Arc<AgentSpec>),
-    /// Starts an instance of this specification beside the present one.
+    /// Starts an instance of this specification beside the current one.
     StartSuccessor(Arc<AgentSpec>),
-    /// Stops the successor, and keeps the present instance.
+    /// Stops the successor, and keeps the current instance.
     CancelSuccessor,
     /// Passes the name to the successor.
     Switch,
@@ -60,7 +60,7 @@ impl DecisionInputs<'_> {
         }
 
         let exit = hosted.status.last_exit.as_ref();
-        // A backup script that stops a service only delays the verdict.
+        // A service that was stopped by hand, say by a backup script, does not fail the trial.
         let fault = hosted
             .status
             .service_fault
@@ -75,7 +75,7 @@ impl DecisionInputs<'_> {
             }
             AgentPhase::Running | AgentPhase::Migrating
                 if hosted.running_since.is_some_and(|since| self.has_run_long_enough(since))
-                    && !self.awaits_late_crash(hosted, &update) =>
+                    && !self.is_in_extended_trial(hosted, &update) =>
             {
                 UpdateStep::Pass(update.id)
             }
@@ -96,7 +96,8 @@ impl DecisionInputs<'_> {
         Some(Decision::Update(step))
     }
 
-    /// Ends an update whose version no node can run. The node with the last attempt reports that.
+    /// Fails an update if no node can run the new version. Only the node that tried last reports
+    /// this, so that it is reported once.
     pub(super) fn judge_unplaced(&self, desired: &DesiredState<'_>) -> Option<Decision> {
         let update = self.trial_of(desired)?;
         let own_failure = start_failure(self.view.gossip, desired, self.me)?;
@@ -115,13 +116,13 @@ impl DecisionInputs<'_> {
         hosted: &HostedAgent,
         desired: &DesiredState<'_>,
     ) -> Decision {
-        let wanted = desired.instance_spec();
+        let new_spec = desired.instance_spec();
         if let Some(successor) = &hosted.successor {
-            return self.decide_successor(successor, wanted, desired);
+            return self.decide_successor(successor, new_spec, desired);
         }
 
         let is_on_trial = self.trial_of(desired).is_some();
-        if Arc::ptr_eq(&hosted.spec, &wanted) || hosted.spec == wanted {
+        if Arc::ptr_eq(&hosted.spec, &new_spec) || hosted.spec == new_spec {
             return if is_on_trial { Decision::Wait } else { Decision::Nothing };
         }
 
@@ -131,15 +132,17 @@ impl DecisionInputs<'_> {
             return Decision::Nothing;
         }
 
-        let is_outdated = needs_restart(&hosted.spec, &wanted);
+        let is_outdated = needs_restart(&hosted.spec, &new_spec);
         if Update::of(self.view.gossip, &desired.spec.name).is_none() {
-            // Without an update, it is the intent's new generation that restarts the instance.
+            // The specification was changed without an update. In that case the command has also
+            // requested an ordinary restart, which is handled elsewhere.
             if is_outdated {
                 return Decision::Nothing;
             }
 
-            // An image's first digest is adopted now, or the next would be mistaken for the first.
-            return Decision::Update(UpdateStep::Adopt(wanted));
+            // Recording an image's digest for the first time needs no restart. We must adopt it
+            // anyway, or a later change of the digest would also look like the first one.
+            return Decision::Update(UpdateStep::Adopt(new_spec));
         }
 
         let runs = phase == AgentPhase::Running;
@@ -151,11 +154,11 @@ impl DecisionInputs<'_> {
         }
 
         let step = if !is_outdated {
-            UpdateStep::Adopt(wanted)
-        } else if runs && may_share_node(&hosted.spec) && may_share_node(&wanted) {
-            UpdateStep::StartSuccessor(wanted)
+            UpdateStep::Adopt(new_spec)
+        } else if runs && may_share_node(&hosted.spec) && may_share_node(&new_spec) {
+            UpdateStep::StartSuccessor(new_spec)
         } else {
-            UpdateStep::Replace(wanted)
+            UpdateStep::Replace(new_spec)
         };
         Decision::Update(step)
     }
@@ -164,10 +167,11 @@ impl DecisionInputs<'_> {
     fn decide_successor(
         &self,
         successor: &Successor,
-        wanted: Arc<AgentSpec>,
+        new_spec: Arc<AgentSpec>,
         desired: &DesiredState<'_>,
     ) -> Decision {
-        if needs_restart(&successor.spec, &wanted) {
+        // The desired version has changed again since the successor was started.
+        if needs_restart(&successor.spec, &new_spec) {
             return Decision::Update(UpdateStep::CancelSuccessor);
         }
 
@@ -180,8 +184,9 @@ impl DecisionInputs<'_> {
             (SuccessorStage::Ended(exit), Some(update)) => {
                 UpdateStep::Fail(update.verdict(&desired.name, &exit.cause()))
             }
-            // The fallback itself has failed, so the restart rule takes over.
-            (SuccessorStage::Ended(_), None) => UpdateStep::Replace(wanted),
+            // We were already returning to the fallback, so there is nothing further to go back to.
+            // Make it the regular instance, whose crashes the ordinary restart rule handles.
+            (SuccessorStage::Ended(_), None) => UpdateStep::Replace(new_spec),
         };
         Decision::Update(step)
     }
@@ -197,7 +202,7 @@ impl DecisionInputs<'_> {
     }
 
     /// Returns `true` during the longer trial of a newer image, in a stack with automatic updates.
-    fn awaits_late_crash(&self, hosted: &HostedAgent, update: &Update<'_>) -> bool {
+    fn is_in_extended_trial(&self, hosted: &HostedAgent, update: &Update<'_>) -> bool {
         let spec = update.spec;
         if spec.update_mode() != UpdateMode::Automatic {
             return false;
@@ -212,7 +217,7 @@ impl DecisionInputs<'_> {
         started <= now && now.since(started) < UNATTENDED_TRIAL_TIME
     }
 
-    /// Returns `true` if a replica with a lower number has not passed its trial (S12). A replica
+    /// Returns `true` if a replica with a lower number has not passed its trial yet. A replica
     /// that no node may run does not delay the others.
     fn awaits_turn(&self, desired: &DesiredState<'_>) -> bool {
         let Some(update) = self.trial_of(desired) else { return false };
@@ -231,6 +236,9 @@ impl DecisionInputs<'_> {
         }
 
         let Some(desired) = self.desired_state(replica) else { return false };
-        !matches!(self.choose(&desired, true), TargetChoice::Nowhere(_))
+
+        // Replicas are placed by a single member, the steward. Predict what it would choose.
+        let as_steward = true;
+        !matches!(self.choose(&desired, as_steward), TargetChoice::Nowhere(_))
     }
 }

@@ -89,9 +89,12 @@ pub(super) fn data_exclusion(
 
 impl<'a> DecisionInputs<'a> {
     /// Returns the node that starts an agent. If [`Self::choose`] finds none, this is a node that
-    /// offers to repeat its failed start (S15).
+    /// offers to repeat its failed start.
     pub(super) fn choose_or_retry(&self, desired: &DesiredState<'_>) -> TargetChoice {
-        let choice = self.choose(desired, false);
+        // This is a real decision, not a forecast, so we don't stand in for the member (the
+        // steward) that may be responsible for placing the agent.
+        let as_steward = false;
+        let choice = self.choose(desired, as_steward);
         let TargetChoice::Nowhere(
             HoldReason::Nowhere
             | HoldReason::PinAway(_)
@@ -103,7 +106,7 @@ impl<'a> DecisionInputs<'a> {
         };
 
         let candidates = self.candidates_with_retries(desired);
-        DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, false)
+        DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, as_steward)
     }
 
     /// Returns the candidates, and readmits the nodes that offer to repeat a failed start.
@@ -123,7 +126,7 @@ impl<'a> DecisionInputs<'a> {
         candidates
     }
 
-    /// Returns `true` if a start of the agent has recently failed on a present node.
+    /// Returns `true` if a start of the agent has recently failed on an online node.
     pub(super) fn has_failed_start(&self, desired: &DesiredState<'_>) -> bool {
         self.candidates.iter().any(|candidate| {
             candidate.present()
@@ -131,8 +134,9 @@ impl<'a> DecisionInputs<'a> {
         })
     }
 
-    /// Returns the host of an agent like [`Self::holder`], unless it only repeats a start that has
-    /// failed everywhere. The failure thus stays reported until the agent runs.
+    /// Returns the agent's host for display. Unlike [`Self::holder`], this hides a node that is
+    /// merely retrying a start that has failed everywhere, so that users keep seeing the failure
+    /// until the agent really runs.
     #[must_use]
     pub fn reported_holder(&self, desired: &DesiredState<'_>) -> Option<(NodeId, &'a AgentStatus)> {
         let (node, status) = self.holder(&desired.name)?;
@@ -158,7 +162,9 @@ impl<'a> DecisionInputs<'a> {
         }
         let at = latest_failure?;
 
-        let choice = self.choose(desired, true);
+        // The agent has not failed as long as placement would still find a node to try.
+        let as_steward = true;
+        let choice = self.choose(desired, as_steward);
         if !matches!(choice, TargetChoice::Nowhere(HoldReason::Nowhere | HoldReason::PinAway(_))) {
             return None;
         }

@@ -3,9 +3,9 @@
 //! For most agents, every node computes the same target by rendezvous hashing. A placement that
 //! depends on other agents (by load, affinity or replicas) is decided by one node, the *steward*.
 //!
-//! The steward of a namespace is the present member with the highest score for the name of the
-//! namespace. Its assignments are shared values, from which the next steward continues; conflicting
-//! assignments by two stewards with different views are resolved like all concurrent writes.
+//! The steward of a namespace is itself chosen by hashing, among the online members. Its
+//! assignments are replicated, so the next steward can continue from them. If two nodes both act as
+//! steward for a moment, the later write wins.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,20 +24,25 @@ use crate::supervision::{
     start_failure::{data_exclusion, excluding_failure, exclusions_of},
 };
 
-/// Assignments by this node as steward that node records do not reflect yet.
+/// Identifies a zone, the unit across which replicas are spread. It holds the bytes of a node id,
+/// or of a label's value if the agent is spread by that label (one zone per room, for example).
+type ZoneKey = Vec<u8>;
+
+/// Assignments that this node has made as steward, but that don't show in the nodes' reports yet.
+/// Without them, a burst of new agents would all go to the node that looks least busy.
 #[derive(Clone, Debug, Default)]
 pub struct PendingAssignments {
     /// Assigned node of each agent that is not hosted yet.
     pending: BTreeMap<Name, NodeId>,
     /// Number of entries in `pending` for each node.
     counts: BTreeMap<NodeId, u32>,
-    /// Number of agents assigned to a node since its latest sample.
+    /// Number of agents assigned to a node since it last published a sample of its load.
     unsampled: BTreeMap<NodeId, u32>,
 }
 
 impl PendingAssignments {
-    /// Assumed CPU time of an agent until the next sample, in percent of one CPU: the least change
-    /// of load that a node publishes.
+    /// CPU load that we assume for a new agent, in percent of one CPU. This is the smallest change
+    /// of load that a node would publish.
     const ASSUMED_CPU_PERCENT: u32 = 10;
 
     /// Records the assignment of an agent to a node.
@@ -86,7 +91,7 @@ pub struct NodeRating {
     pub node: NodeId,
     /// Violated constraints.
     pub excluded: Vec<Exclusion>,
-    /// Number of replicas of the same agent in the same location; the fewest come first.
+    /// Number of the agent's other replicas in this node's zone; the fewest come first.
     pub replicas: u32,
     /// `true` for a portable computer of another owner, which ranks after the other nodes
     /// regardless of its rating.
@@ -114,7 +119,8 @@ pub(super) fn is_eligible(ratings: &[NodeRating], node: NodeId) -> bool {
 pub enum TargetChoice {
     /// Selected node.
     Node(NodeId),
-    /// Equally suitable nodes, of which this node has to draw and publish one.
+    /// This node is the steward, and has to pick one of these nodes at random and publish its
+    /// choice.
     Assign(Vec<NodeId>),
     /// No node for now.
     Nowhere(HoldReason),
@@ -163,7 +169,7 @@ impl DecisionInputs<'_> {
             near_agents.push((name, hosts));
         }
         let anti_affine = self.anti_affine_agents(desired);
-        let replica_counts = self.replicas_by_location(desired);
+        let replica_counts = self.replicas_by_zone(desired);
 
         let mut ratings = Vec::with_capacity(self.candidates.len());
         for candidate in self.candidates {
@@ -179,11 +185,11 @@ impl DecisionInputs<'_> {
                 }
             }
 
-            let location = self.location_key(desired.spec, candidate);
+            let zone = self.zone_of(desired.spec, candidate);
             ratings.push(NodeRating {
                 node: candidate.node,
                 excluded,
-                replicas: replica_counts.get(&location).copied().unwrap_or(0),
+                replicas: replica_counts.get(&zone).copied().unwrap_or(0),
                 is_last_choice: candidate.is_last_choice(&desired.intent),
                 rating: self.rating(desired, candidate),
                 score: score(desired.name.as_str(), candidate.node, candidate.weight()),
@@ -193,7 +199,7 @@ impl DecisionInputs<'_> {
         ratings
     }
 
-    /// Returns the agents that must not share a node with the agent, with their locations.
+    /// Returns the agents that must not share a node with this agent, each with its node.
     fn anti_affine_agents(&self, desired: &DesiredState<'_>) -> Vec<(Name, NodeId)> {
         let by_own_spec = desired.spec.placement.apart.iter();
         let by_others = self.relations.anti_affinity_of(&desired.spec.name);
@@ -215,8 +221,8 @@ impl DecisionInputs<'_> {
         agents
     }
 
-    /// Returns the number of other replicas per location.
-    fn replicas_by_location(&self, desired: &DesiredState<'_>) -> BTreeMap<Vec<u8>, u32> {
+    /// Returns the number of other replicas in each zone.
+    fn replicas_by_zone(&self, desired: &DesiredState<'_>) -> BTreeMap<ZoneKey, u32> {
         let mut counts = BTreeMap::new();
         if desired.spec.replica_count() == 1 {
             return counts;
@@ -226,15 +232,15 @@ impl DecisionInputs<'_> {
             if let Some(node) = self.location(&name)
                 && let Some(candidate) = self.candidate(node)
             {
-                *counts.entry(self.location_key(desired.spec, candidate)).or_default() += 1;
+                *counts.entry(self.zone_of(desired.spec, candidate)).or_default() += 1;
             }
         }
 
         counts
     }
 
-    /// Returns the best node whose location has fewer other replicas of the agent than the location
-    /// of this node.
+    /// Returns the best node to which a local replica could move so that the replicas are spread
+    /// more evenly; `None` if no eligible node's zone has fewer other replicas than ours.
     #[must_use]
     pub fn less_crowded(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
         if desired.spec.replica_count() == 1 || self.frozen_target(desired).is_some() {
@@ -247,8 +253,8 @@ impl DecisionInputs<'_> {
         self.best_nodes(desired.spec, &ratings).first().copied()
     }
 
-    /// Returns the location of a node for replicas: the node itself, or the value of a label.
-    fn location_key(&self, spec: &AgentSpec, candidate: &PlacementCandidate<'_>) -> Vec<u8> {
+    /// Returns the zone of a node. All nodes that lack the `spread_by` label share the empty key.
+    fn zone_of(&self, spec: &AgentSpec, candidate: &PlacementCandidate<'_>) -> ZoneKey {
         let Some(label) = &spec.placement.spread_by else { return candidate.node.0.to_vec() };
         let value = candidate.summary.and_then(|summary| summary.labels.get(label));
         value.map(|value| value.clone().into_bytes()).unwrap_or_default()
@@ -267,13 +273,15 @@ impl DecisionInputs<'_> {
             }
             PlacementStrategy::Spread => {
                 let agents = i64::from(candidate.agents) + i64::from(self.assignments.count(node));
-                // Share of the node per agent after a further placement, in proportion to the
-                // weight.
+                // The node's weight per agent, if it got this agent too. The factor keeps the
+                // integer division precise.
                 i64::from(candidate.weight()) * 100_000 / (agents + 1)
             }
+            // All nodes are equally good, so any constant will do.
             PlacementStrategy::Random => 1,
             PlacementStrategy::Auction => {
-                // Nodes without an ask are excluded.
+                // The ask is the node's price. The default of zero never wins, because nodes
+                // without an ask are excluded.
                 let ask = candidate.summary.and_then(|summary| summary.ask).map_or(0, Ask::get);
                 let cpus = candidate.summary.map_or(1, |summary| summary.cpus.max(1));
                 let added_load_percent =
@@ -285,7 +293,7 @@ impl DecisionInputs<'_> {
         }
     }
 
-    /// Returns the ask of a node; `None` unless the agent is placed by auction.
+    /// Returns the price that a node asks; `None` unless the agent is placed by auction.
     #[must_use]
     pub fn auction_ask(&self, desired: &DesiredState<'_>, node: NodeId) -> Option<Ask> {
         if desired.spec.placement.strategy != PlacementStrategy::Auction {
@@ -295,7 +303,7 @@ impl DecisionInputs<'_> {
         self.candidate(node)?.summary?.ask
     }
 
-    /// Returns the terms of a node's rating as phrases; none if the rating is random or a price.
+    /// Explains a node's rating in short phrases for users; empty if it is random or a price.
     #[must_use]
     pub fn rating_terms(&self, desired: &DesiredState<'_>, node: NodeId) -> Vec<String> {
         let Some(candidate) = self.candidate(node) else { return Vec::new() };
@@ -353,6 +361,8 @@ impl DecisionInputs<'_> {
             return self.assigned_or_picked(desired, as_steward);
         }
 
+        // Prefer the node that has the data folder already, then the one where the stack was set
+        // up.
         let data_home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
         for home in [data_home, self.origin_of_stack(desired.spec)] {
             if let Some(home) = home
@@ -371,7 +381,8 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
         lineage: &Lineage<'_>,
     ) -> Option<TargetChoice> {
-        // Neither a drain nor a pin to another node may separate the agent from its data.
+        // If a node has changes that it failed to snapshot, the agent can only run there. That
+        // holds even if the node is being drained, or the agent is pinned elsewhere.
         if let DataGate::Only(node) = lineage.gate() {
             if let Some(holder) = self.candidate(node)
                 && excluding_failure(self.view.gossip, desired, holder).is_none()
@@ -381,6 +392,7 @@ impl DecisionInputs<'_> {
             return Some(TargetChoice::Nowhere(HoldReason::LastSnapshot(node)));
         }
 
+        // An agent that is pinned to a laptop with its data waits while that laptop shuts down.
         let leaving_node = self.leaving_with(desired, lineage)?;
         Some(TargetChoice::Nowhere(HoldReason::PinAway(leaving_node)))
     }
@@ -423,8 +435,8 @@ impl DecisionInputs<'_> {
         }
     }
 
-    /// Returns the stationary computer that has applied the file of a stack. The router and other
-    /// stacks expect its ports and networks there.
+    /// Returns the computer on which a stack's compose file was applied, unless it is a laptop. The
+    /// router and other stacks expect to find the stack's ports and networks there.
     fn origin_of_stack(&self, spec: &AgentSpec) -> Option<&PlacementCandidate<'_>> {
         let origin = self.candidate(spec.compose_project()?.home?)?;
         if origin.summary?.portable { None } else { Some(origin) }

@@ -5,8 +5,9 @@
 //! behalf. Nodes on the same computer (*neighbours*) share the port numbers, so a listener of one
 //! node would keep the program on another node from listening.
 //!
-//! A listener takes the place of any local server with that number. A node that runs only its own
-//! programs therefore listens for the agents of others only if it has the label `tcp-NUMBER`.
+//! Listening on an agent's behalf has a risk: local clients that expect a local server at that port
+//! would reach the agent instead. A node that accepts no programs from other users therefore
+//! listens for their agents only if its user asks for that, with the label `tcp-NUMBER`.
 //!
 //! On the computer that runs a stack, the container engine listens at the ports that the stack
 //! publishes (its *bindings*), so the node leaves those numbers alone.
@@ -40,13 +41,13 @@ use crate::{
 const FIRST_AUTO_PORT: u16 = 20_000;
 /// Size of the range from which numbers are chosen.
 const AUTO_PORT_COUNT: u16 = 10_000;
-/// Start of the key of a label by which a node asks for a port; the number follows.
+/// Prefix of the labels by which a node asks for a port, as in `tcp-5432`.
 const LABEL_PREFIX: &str = "tcp-";
 
 /// Properties of this node that decide for which agents it listens on loopback.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct ListenerConsent {
-    /// `false` for an observer, whose clients reach no agent.
+    /// `false` if this node has the observer role, which may not connect to agents.
     may_call: bool,
     is_portable: bool,
     programs: ProgramPolicy,
@@ -75,14 +76,14 @@ impl ListenerConsent {
 /// Ports at which this node accepts connections on behalf of agents.
 #[derive(Debug, Default)]
 pub(super) struct TcpPorts {
-    /// Specifications with a port at which other nodes listen, or with a further
-    /// address. While this set is empty, `update` opens no port.
+    /// Agents that have a TCP port, or need an entry in `entrance`. While this set is empty,
+    /// `update` opens no port.
     pub(super) specs: BTreeSet<Name>,
-    /// Ports open on loopback, as last published.
+    /// Ports open on loopback. Like the next two fields, this is what we last told the I/O layer.
     open: BTreeMap<u16, Name>,
     /// Ports open for the containers of this node, as last published.
     for_containers: BTreeMap<u16, Name>,
-    /// Further addresses, as last published.
+    /// Host names and ports by which browsers and other devices reach agents.
     entrance: Entrance,
     /// Consent at the last update.
     consent: ListenerConsent,
@@ -108,7 +109,8 @@ impl TcpPorts {
         !self.specs.is_empty() && self.consent != ListenerConsent::of(me, view)
     }
 
-    /// Closes the ports of a program that is about to start on this node.
+    /// Closes our listeners at the ports of an agent that is about to start on this node, so that
+    /// its program can bind them.
     pub(super) fn close(&mut self, spec: &AgentSpec, out: &mut Outbox) {
         self.close_bindings(spec, out);
 
@@ -197,8 +199,8 @@ impl TcpPorts {
     ) -> BTreeMap<u16, Name> {
         let mut ports = BTreeMap::new();
 
-        // Two partitions may have assigned the same number. With the reverse order, the first name
-        // then wins on every node.
+        // The two sides of a partition may have given the same number to different agents. Later
+        // inserts overwrite earlier ones, so going in reverse lets the first name win everywhere.
         for name in self.specs.iter().rev() {
             let Some(spec) = spec_of(view.gossip, name) else { continue };
             if !should_any_instance_run(spec, view.gossip) {
@@ -371,13 +373,13 @@ fn hosts_of(summary: Option<&NodeSummary>) -> impl Iterator<Item = &str> {
     addresses.filter_map(|address| Some(address.split_once("/tcp/")?.0))
 }
 
-/// Returns the stated ports of an agent on loopback of its node.
+/// Returns the ports that have a fixed number, at which the agent listens on its node's loopback.
 pub(super) fn loopback_ports(spec: &AgentSpec) -> impl Iterator<Item = (u16, &Port)> {
     spec.ports.iter().filter_map(|port| Some((port.number?, port)))
 }
 
-/// Checks the numbers of an agent's ports, and chooses those that the specification leaves open. A
-/// port of the specification `old_spec`, which is replaced, keeps its number.
+/// Checks the numbers of an agent's ports, and chooses those that the specification leaves open. If
+/// `spec` replaces `old_spec`, existing ports keep their numbers.
 ///
 /// # Errors
 ///
@@ -415,7 +417,7 @@ pub(super) fn choose_numbers(
         let Some(number) = candidates.find(|number| !used_numbers.contains(number)) else {
             return Err(SpecError::Needs {
                 field: "ports.number",
-                needs: "a stated value: all numbers from 20000 to 29999 are in use",
+                needs: "a port number, because all ports from 20000 to 29999 are in use",
             });
         };
 

@@ -49,8 +49,9 @@ impl<'a> Update<'a> {
         let id = gossip.shared().stamp(&key)?;
         let (written, spec) = written_spec(gossip, name)?;
 
-        // The record and the specification may arrive in either order, and each may outlast the
-        // other. They belong together if the same node wrote the record after the specification.
+        // The record and the specification are replicated separately, so either may be left over
+        // from another edit. They belong together if the same node wrote both, and the order is:
+        // the replaced specification, this specification, the record.
         let belongs_to_spec = written.node == id.node && record.replaces < written && written < id;
         if !belongs_to_spec {
             return None;
@@ -121,7 +122,7 @@ impl<'a> Update<'a> {
         self.failure().is_none() && self.pending().is_empty()
     }
 
-    /// Returns [`UpdateRecord::unfinished_since`] of the update that follows this one.
+    /// Returns the value to store in [`UpdateRecord::unfinished_since`] of the next update.
     pub(super) fn unfinished_since(&self) -> Option<Stamp> {
         match self.record.unfinished_since {
             Some(since) => Some(since),
@@ -133,13 +134,16 @@ impl<'a> Update<'a> {
     /// Records in `start` whether the instance begins a trial, and whether it first undoes the
     /// changes that an earlier trial made to its data.
     pub(crate) fn prepare_data(&self, now: Wall, instance: &Name, start: &mut DataStart) {
-        let marked_by = start.snapshot.as_ref().and_then(|snapshot| snapshot.trial);
-        start.undoes_trial = marked_by.is_some_and(|trial| self.undoes(instance, trial.update));
+        // A snapshot that was taken during a trial is marked with that trial.
+        let snapshot_trial = start.snapshot.as_ref().and_then(|snapshot| snapshot.trial);
+        start.undoes_trial =
+            snapshot_trial.is_some_and(|trial| self.undoes(instance, trial.update));
 
         let is_on_trial = self.is_on_trial(instance);
         start.trial = if is_on_trial { Some(self.id) } else { None };
 
-        // The fallback never ran on files that were replaced after the update, as by a rollback.
+        // Label the data as the fallback's, so that a user can roll back to it later. If the files
+        // were replaced after the update began, the fallback never ran on them, so we don't.
         let is_replaced = replacement_of(self.gossip, instance).is_some_and(|(stamp, record)| {
             stamp > self.id && matches!(record, ReplacementRecord::Done { .. })
         });
@@ -148,10 +152,11 @@ impl<'a> Update<'a> {
 
     /// Labels the data as written by the fallback, although the trial is already over.
     ///
-    /// Such data comes from a former holder of the folder that was asleep or cut off during the
-    /// update.
+    /// This is needed if a node was asleep or cut off during the update, kept running the old
+    /// version, and the agent now continues from that node's data.
     pub(crate) fn label_late_data(&self, now: Wall, lineage: &Lineage<'_>, start: &mut DataStart) {
-        // Find the first term of the data folder in which the new version ran.
+        // The term grows each time the data passes to another node. Find the first term in which
+        // the new version ran; anything from an earlier term was written by the old version.
         let first_term = lineage
             .present()
             .flat_map(|(_, record)| &record.ways_back)
@@ -169,8 +174,9 @@ impl<'a> Update<'a> {
         }
     }
 
-    /// Returns the label for the data that the fallback leaves behind. The label also covers the
-    /// earlier versions from which the fallback was reached without a restart.
+    /// Returns the label that says which versions of the agent fit the data from before the update.
+    /// These are the fallback, and the versions right before it that differ from it only in
+    /// settings that need no restart.
     fn label(&self, now: Wall) -> Option<BeforeUpdate> {
         let last = self.fallback()?;
 
@@ -185,6 +191,7 @@ impl<'a> Update<'a> {
             first: first.number,
             last: last.number,
             at: now.max(self.id.wall),
+            // `Catalog::open` fills in the term when it stores the label.
             term: 0,
         })
     }
@@ -198,7 +205,7 @@ impl<'a> Update<'a> {
             return self.failure().is_some();
         }
 
-        // The trial belongs to another update, which this one may have superseded before its end.
+        // The trial belongs to another update. Undo it if that update never completed.
         self.record.unfinished_since.is_some_and(|since| (since..self.id).contains(&trial))
     }
 
@@ -254,23 +261,25 @@ pub(crate) fn is_data_final(gossip: &GossipState, instance: &Name, trial: Stamp)
     last_pass(gossip, instance) >= Some(trial)
 }
 
-/// Returns `true` if an instance of `running` has to restart in order to follow `wanted`.
+/// Whether an instance of `running` has to restart in order to switch to `desired`.
 ///
 /// The number of replicas, the placement and the restart rule may differ, because only nodes read
-/// them. Adding a first digest needs no restart either, because it names the image that runs.
+/// them. Recording an image's digest for the first time needs no restart either, because that
+/// digest names the image that is already running.
 #[must_use]
-pub fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
+pub fn needs_restart(running: &AgentSpec, desired: &AgentSpec) -> bool {
+    // Copy over everything that may change without a restart, and see if a difference remains.
     let mut adjusted = AgentSpec {
-        name: wanted.name.clone(),
-        replicas: wanted.replicas,
-        placement: wanted.placement.clone(),
-        restart: wanted.restart,
+        name: desired.name.clone(),
+        replicas: desired.replicas,
+        placement: desired.placement.clone(),
+        restart: desired.restart,
         ..running.clone()
     };
-    adjusted.runtime.align_images(&wanted.runtime);
-    adjusted.set_document(wanted.document().cloned());
+    adjusted.runtime.align_images(&desired.runtime);
+    adjusted.set_document(desired.document().cloned());
 
-    adjusted != *wanted || running.secret_changes() != wanted.secret_changes()
+    adjusted != *desired || running.secret_changes() != desired.secret_changes()
 }
 
 /// Returns `true` if two instances of an agent may run on the same node. They would share any fixed

@@ -24,7 +24,7 @@ use crate::{
 pub(crate) struct KnownVersion<'a> {
     /// Slot in the history; `None` for a latest specification that the history lacks.
     slot: Option<u8>,
-    /// Time and signer.
+    /// When the version was written, and by which node. That node owns the agent in this version.
     pub(crate) written: Stamp,
     pub(crate) number: u32,
     /// Number of the version that was in effect before.
@@ -83,8 +83,9 @@ pub(crate) fn versions_of<'a>(gossip: &'a GossipState, name: &Name) -> Vec<Known
 
 /// Returns the version to which the next update of an agent falls back, if `actor` writes it.
 ///
-/// A version that the history lacks is added under the signature of `actor`. That must not turn the
-/// program of another user into a program of `actor`.
+/// If that version is not in the history yet, `actor` has to add it, and thereby becomes its owner.
+/// Another user's program must not gain the rights of `actor` that way, so then there is no
+/// fallback.
 pub(super) fn next_fallback<'a>(
     gossip: &'a GossipState,
     name: &Name,
@@ -110,12 +111,16 @@ pub(super) fn next_fallback<'a>(
 pub(super) fn write_first(spec: AgentSpec, gossip: &GossipState, out: &mut Outbox) {
     let spec = Arc::new(spec);
 
-    // A removal that was concurrent with an update leaves a version behind.
+    // An earlier agent of this name may have left versions behind, if one user updated it while
+    // another removed it.
     delete_versions(&spec.name, gossip, out);
 
-    // Builtin agents come in thousands, and `next_fallback` adds their first version when needed.
+    // There can be thousands of builtin agents, so they get no history until their first edit.
     if spec.runtime.kind() != RuntimeKind::Builtin {
-        write_version(0, 1, None, &spec, out);
+        let slot = 0;
+        let number = 1;
+        let previous = None;
+        write_version(slot, number, previous, &spec, out);
     }
     out.write_shared(SharedKey::Spec(spec.name.clone()), SharedValue::Spec(spec));
 }

@@ -1,8 +1,8 @@
 //! Log output and log levels of the process.
 //!
 //! The log goes to standard error. Its level comes from the setting `log.level`, which can change
-//! while the node runs, or else from `COVEY_LOG`. Repeated warnings are folded (`repeats`), and the
-//! latest lines are kept in memory for readers on other nodes (`recent`).
+//! while the node runs, or else from `COVEY_LOG`. Repeated warnings are suppressed (`repeats`), and
+//! the latest lines are kept in memory so that other nodes can ask for them (`recent`).
 
 mod recent;
 mod repeats;
@@ -36,7 +36,8 @@ struct AdjustableLog {
 
 /// Writes the log to standard error, unless the embedding program has installed a logger.
 pub fn to_stderr() {
-    let (filter, handle) = reload::Layer::new(directives(None));
+    let default_level = None;
+    let (filter, handle) = reload::Layer::new(directives(default_level));
     let output_layer = tracing_subscriber::fmt::layer()
         .with_writer(FoldingLogWriter::default())
         .with_ansi(io::IsTerminal::is_terminal(&io::stderr()));

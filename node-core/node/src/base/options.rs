@@ -26,11 +26,14 @@ pub(crate) mod join_key;
 
 pub use folder::rendezvous_dir;
 
+/// Port number that lets the operating system choose a free port.
+const ANY_PORT: u16 = 0;
+
 /// Start options of a node; keys missing in `covey.toml` keep their defaults.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct StartOptions {
-    /// Folder of the identity, the store and the agents.
+    /// Folder that holds the node's identity, its database and its agents' files.
     #[serde(skip)]
     pub data_dir: PathBuf,
     /// Program that supervises agent processes; default: [`covey_runner::GuardProgram::installed`].
@@ -85,7 +88,7 @@ pub struct StartOptions {
     /// Address of the control interface. Port 0 selects the previously used port, initially 4702 if
     /// that is free.
     pub control: SocketAddr,
-    /// Defaults of this node for settings of the cluster: `[settings]`, by key.
+    /// The `[settings]` table: values that this node uses where the cluster has not set any.
     #[serde(deserialize_with = "settings")]
     pub settings: BTreeMap<Name, String>,
     /// Invalid discovery settings that were ignored; the node runs without them and reports them.
@@ -129,7 +132,7 @@ impl StartOptions {
         let (lobby_port, fabric_port) = if name == Self::DEFAULT_PROFILE {
             (DEFAULT_LOBBY_PORT, DEFAULT_FABRIC_PORT)
         } else {
-            (0, 0)
+            (ANY_PORT, ANY_PORT)
         };
 
         Self::read(data_dir, lobby_port, fabric_port)
@@ -144,7 +147,7 @@ impl StartOptions {
     pub fn in_folder(data_dir: PathBuf) -> Result<Self, OptionsError> {
         // Make the path absolute, because programs receive it and run in other working directories.
         let data_dir = path::absolute(&data_dir).unwrap_or(data_dir);
-        Self::read(data_dir, 0, 0)
+        Self::read(data_dir, ANY_PORT, ANY_PORT)
     }
 
     /// Reads the settings file in `data_dir`. The default ports apply unless the file states ports.
@@ -225,7 +228,8 @@ impl StartOptions {
 
     /// Returns the configured defaults for settings of the cluster.
     pub(crate) fn cluster_defaults(&self) -> BTreeMap<Name, String> {
-        // Four options have an equivalent setting. They count only if the user has changed them.
+        // Four top-level options have an equivalent setting. They override `[settings]`, but only
+        // if the user has changed them from their built-in values.
         let built_in = Self::default();
         let mut changed = Vec::new();
         if self.weight != built_in.weight {
@@ -265,8 +269,8 @@ impl Default for StartOptions {
             guard: None,
             is_isolated: false,
             name: None,
-            lobby_port: 0,
-            fabric_port: 0,
+            lobby_port: ANY_PORT,
+            fabric_port: ANY_PORT,
             listen: vec![Ipv4Addr::UNSPECIFIED.into(), Ipv6Addr::UNSPECIFIED.into()],
             lobby_sources: SourceScope::Local,
             mdns: true,
@@ -296,13 +300,13 @@ pub enum OptionsError {
     #[error("{0:?} cannot name a profile: use 1 to 40 letters, digits, '_' and '-'")]
     Profile(String),
     /// Set `HOME`, or specify a data folder.
-    #[error("this user has no home folder; name a data folder")]
+    #[error("this user has no home folder; choose a data folder with `--data`")]
     NoHome,
     /// Correct the permissions of the file, or repair the disk.
     #[error("{} cannot be read", path.display())]
     Read { path: PathBuf, source: io::Error },
     /// Correct the line of the file that `source` names.
-    #[error("{} is not understood", path.display())]
+    #[error("{} is not valid", path.display())]
     Parse { path: PathBuf, source: Box<toml::de::Error> },
 }
 
@@ -315,7 +319,9 @@ pub fn node_name(text: &str) -> Result<String, String> {
     let max_len = Node::MAX_NAME_LEN;
     match Node::valid_name(text) {
         Some(name) => Ok(name.to_owned()),
-        None => Err(format!("a node's name has 1 to {max_len} characters, and no line breaks")),
+        None => Err(format!(
+            "a computer's name must have 1 to {max_len} characters, and no line breaks"
+        )),
     }
 }
 
@@ -343,7 +349,8 @@ pub fn node_labels(labels: BTreeMap<String, String>) -> Result<BTreeMap<String, 
     let max_count = Node::MAX_LABELS;
     let max_len = Node::MAX_NAME_LEN;
     Err(format!(
-        "a node has {max_count} labels at most, with keys and values of {max_len} characters"
+        "a computer can have at most {max_count} labels, with keys and values of up to {max_len} \
+         characters"
     ))
 }
 
@@ -364,19 +371,19 @@ fn labels<'de, D: Deserializer<'de>>(
     node_labels(labels).map(Some).map_err(serde::de::Error::custom)
 }
 
-/// Parses `true`, `false`, or the path of a folder.
+/// Parses `same_machine`, which is `true` for the default folder, `false`, or a folder's path.
 fn rendezvous<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<PathBuf>, D::Error> {
     #[derive(Deserialize)]
     #[serde(untagged)]
     enum Rendezvous {
-        Wanted(bool),
-        In(PathBuf),
+        Enabled(bool),
+        Folder(PathBuf),
     }
 
     Ok(match Rendezvous::deserialize(deserializer)? {
-        Rendezvous::Wanted(true) => Some(rendezvous_dir()),
-        Rendezvous::Wanted(false) => None,
-        Rendezvous::In(path) => Some(path),
+        Rendezvous::Enabled(true) => Some(rendezvous_dir()),
+        Rendezvous::Enabled(false) => None,
+        Rendezvous::Folder(path) => Some(path),
     })
 }
 
@@ -391,7 +398,9 @@ fn dns_servers<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SocketA
         } else if let Ok(ip) = text.parse::<IpAddr>() {
             servers.push(SocketAddr::new(ip, DNS_PORT));
         } else {
-            return Err(serde::de::Error::custom(format!("{text:?} is no IP address of a server")));
+            return Err(serde::de::Error::custom(format!(
+                "{text:?} is not the IP address of a server"
+            )));
         }
     }
 
@@ -431,7 +440,7 @@ fn settings<'de, D: Deserializer<'de>>(
 fn parse_setting(key: &str, text: &str) -> Result<(Name, String), String> {
     let setting = setting(key).ok_or_else(|| format!("there is no setting {key}"))?;
     if setting.scope == SettingScope::Cluster {
-        return Err(format!("{key} is set for the whole cluster alone"));
+        return Err(format!("{key} can only be set for the whole cluster"));
     }
 
     let value = setting

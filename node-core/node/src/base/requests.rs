@@ -16,7 +16,7 @@ use tokio::{
 
 use super::views::Views;
 
-/// Timeout of a command. The store normally writes within milliseconds, so a disk that takes this
+/// Timeout of a command. The database normally writes in milliseconds, so a disk that takes this
 /// long counts as failed.
 pub(crate) const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -39,11 +39,11 @@ pub(crate) enum DriverRequest {
     View { reply: oneshot::Sender<Arc<Views>> },
     /// Wakes the event loop because the views have a new subscriber.
     Watched,
-    /// Leaves gracefully, then stops.
+    /// Tells the other members that this node is going away, then stops.
     Stop { reason: String },
     /// Like [`Self::Stop`], but leaves stacks running.
     Detach { reason: String, kind: covey_node_logic::supervision::DetachReason },
-    /// Stops without a graceful leave, like a crash.
+    /// Stops without telling the other members, like a crash.
     Kill,
     /// Panics, for tests.
     #[cfg(test)]
@@ -66,10 +66,10 @@ pub enum AskError {
     #[error(transparent)]
     Refused(#[from] CommandError),
     /// The request timed out; the outcome is unknown.
-    #[error("the node did not answer in time")]
+    #[error("Covey did not answer in time")]
     TimedOut,
     /// The node has stopped; the outcome is unknown.
-    #[error("the node has stopped")]
+    #[error("Covey has stopped")]
     Stopped,
 }
 

@@ -5,8 +5,9 @@
 //! that are up. Two nodes may act as steward at once, or none for a while. This is safe, because
 //! the log alone decides which proposals take effect.
 //!
-//! The survivor of a two-node cluster has no majority. It runs tasks and schedules in an *overlay*,
-//! a local copy of the cluster state, and is then the steward of all their keys.
+//! When one of only two nodes fails, the other has no majority and can't write to the log. To keep
+//! tasks and schedules running, it continues in an *overlay*, a local copy of the cluster state. It
+//! is then the steward of all tasks and schedules.
 
 use std::{collections::BTreeSet, future::pending, sync::Arc};
 
@@ -19,11 +20,11 @@ use covey_raft::{ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, ProposeEr
 use covey_types::{ClusterId, NodeId};
 use tokio::sync::{mpsc, watch};
 
-/// View of the cluster state and the membership for a task that does the work of a steward.
+/// Tells a background task whether this node is the steward, and lets it read and change the state.
 #[derive(Debug)]
 pub(crate) struct Stewardship {
     me: NodeId,
-    /// Part of the cluster state that holds the state of the work.
+    /// The part of the cluster state that the task works on, such as the schedules.
     part: StatePart,
     consensus: ConsensusHandle,
     /// Signals that a Raft group was opened.
@@ -96,12 +97,14 @@ impl Stewardship {
             return Some(group.read_tasks(read));
         }
 
-        let (value, _) = group.read_local(read);
+        let (value, _revision) = group.read_local(read);
         Some(value)
     }
 
-    /// Returns the Raft group. Returns `None` if there is no group, or while the group replays its
-    /// log, because work that was pending in an earlier state would then be done twice.
+    /// Returns the Raft group, or `None` if there is none.
+    ///
+    /// Also returns `None` while the group replays its log. The state is then out of date, and the
+    /// task would repeat work that looks pending but has long been done.
     pub(crate) fn group(&self) -> Option<Arc<RaftGroup>> {
         let (group, _) = self.group.as_ref()?;
         if !self.has_overlay() && group.is_replaying() {

@@ -23,8 +23,8 @@ use tokio::time::{Instant, sleep};
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// Longest pause before a restart. A task that has run for this long counts as recovered.
 const MAX_PAUSE: Duration = Duration::from_mins(1);
-/// Consecutive restarts of a task before the node stops. The pauses add up to seven minutes, in
-/// which a person can remove the input that causes the panic.
+/// Consecutive restarts of a task before the node stops. The pauses add up to seven minutes, which
+/// gives a person time to remove whatever input causes the panic.
 const MAX_RESTARTS: u32 = 15;
 /// Time for which a panic is listed as a problem.
 const PROBLEM_TTL: Duration = Duration::from_hours(1);
@@ -81,12 +81,12 @@ impl Supervisor {
                 let started = Instant::now();
                 let Err(panic) = supervisor.run(name, create()).await else { return };
 
-                // A task that ran for long had recovered, so this panic begins a new series.
+                // The task ran long enough to count as recovered, so start the backoff over.
                 if started.elapsed() >= MAX_PAUSE {
                     restarts = 0;
                 }
                 if restarts == MAX_RESTARTS {
-                    supervisor.escalate(panic);
+                    supervisor.record_fatal(panic);
                     return;
                 }
 
@@ -112,7 +112,7 @@ impl Supervisor {
 
         async move {
             if let Err(panic) = task.await {
-                supervisor.escalate(panic);
+                supervisor.record_fatal(panic);
             }
         }
     }
@@ -146,7 +146,7 @@ impl Supervisor {
     }
 
     /// Records `panic` as the reason to stop the node, unless an earlier panic is recorded.
-    fn escalate(&self, panic: TaskPanic) {
+    fn record_fatal(&self, panic: TaskPanic) {
         self.panics.lock().fatal.get_or_insert(panic);
     }
 }

@@ -1,10 +1,11 @@
-//! Replicas of the files with which agents start.
+//! Replicates the files that agents need in order to start, such as their programs.
 //!
-//! Two live members keep the files of each agent, selected by rendezvous hashing, so that the agent
-//! can start elsewhere after the loss of a node. The node that sent the files keeps them too,
-//! because the two may be off, or may not have fetched them yet.
+//! Two live members, selected by rendezvous hashing, keep each agent's files, so that the agent can
+//! start elsewhere after the loss of a node. The node where the user uploaded the files keeps them
+//! too, because those two may go offline, or may not have fetched the files yet.
 //!
-//! The store keeps a tree for as long as some *owner* lists it. Here the owner is `agent/NAME`.
+//! To *keep* a tree of files is to pin it in the store, safe from eviction. Each pin has a label
+//! called its *owner*, which here is `agent/NAME`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,15 +22,15 @@ use covey_types::{
 use super::Content;
 use crate::base::{Base, ticks::Ticks};
 
-/// Interval between two comparisons with the specifications. The files of a new agent are
-/// replicated within this time.
+/// How often we check which files this node has to keep. A new agent's files wait at most this long
+/// before their replication begins.
 const INTERVAL: Duration = Duration::from_secs(5);
 /// Prefix of the owner names under which the store keeps the files of agents.
 const OWNER_PREFIX: &str = "agent/";
 
 impl Content {
-    /// Syncs the files that were sent with `spec` to the disk, before the specification is written.
-    /// Does nothing if they are on other nodes.
+    /// Pins the program files of `spec` and flushes them to disk. Call this before storing the
+    /// specification. Does nothing unless this node has all of the files.
     pub(crate) async fn sync_program(&self, spec: &AgentSpec) -> Result<(), ContentError> {
         let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else {
             return Ok(());
@@ -89,9 +90,9 @@ fn files_to_keep(
         let Runtime::Program(Program { tree: Some(tree), .. }) = spec.runtime else { continue };
 
         // The stamp of a shared value names the node that wrote it.
-        let is_sender = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
+        let is_uploader = node.shared().stamp(key).is_some_and(|stamp| stamp.node == node.id());
         let owner = format!("{OWNER_PREFIX}{}", spec.name);
-        if is_sender || is_selected(node.id(), &owner, eligible) {
+        if is_uploader || is_selected(node.id(), &owner, eligible) {
             files.entry(owner).or_default().insert(tree);
         }
     }
@@ -101,6 +102,7 @@ fn files_to_keep(
 
 /// Returns `true` if the node `me` is one of the two that keep the files of an owner.
 fn is_selected(me: NodeId, owner: &str, eligible: &BTreeSet<NodeId>) -> bool {
+    // `steward` picks the winner of rendezvous hashing. Without the winner, it picks the runner-up.
     let first = steward(owner, eligible.iter().copied());
     if first == Some(me) {
         return true;
@@ -131,7 +133,8 @@ async fn keep(
                 continue;
             }
 
-            match content.fetch(id, &[]).await {
+            let known_holders = [];
+            match content.fetch(id, &known_holders).await {
                 Ok(()) => trees.push(id),
                 Err(error) => tracing::debug!(owner, %error, "cannot fetch the files yet"),
             }

@@ -1,4 +1,4 @@
-//! Download of a tree from all of its holders, the members that have it, at once.
+//! Downloads a tree of files in parallel from its *holders*, the members that have it.
 //!
 //! A download proceeds in rounds. Each round fetches one level of the tree, from the root down to
 //! the chunks, and skips subtrees that this node already has. Each holder sends batches of missing
@@ -29,8 +29,8 @@ use crate::base::tunnel;
 /// Number of objects that a holder sends for one request. They average one to four megabytes, so
 /// the round trip between requests costs little.
 const BATCH_SIZE: usize = 64;
-/// Number of missing objects, about a megabyte, up to which a download uses only the known holders.
-/// The download searches for further members if these fail.
+/// A download counts as small up to this many missing objects, which is about a megabyte. It first
+/// tries only the holders that the caller has named, and searches for others if they fail.
 const SMALL_DOWNLOAD_OBJECTS: usize = 16;
 /// Time for which a small download uses only the known holders before it searches. It covers a few
 /// round trips.
@@ -41,10 +41,10 @@ const OBJECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// three seconds.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(5);
 /// Consecutive rounds without a new object that end a download.
-const MAX_IDLE_ROUNDS: u32 = 3;
+const MAX_STALLED_ROUNDS: u32 = 3;
 /// Pause after a round without a new object. A lost connection between members is normally restored
 /// within two seconds.
-const IDLE_PAUSE: Duration = Duration::from_secs(1);
+const STALL_PAUSE: Duration = Duration::from_secs(1);
 
 /// Missing objects of one round.
 #[derive(Debug)]
@@ -104,7 +104,7 @@ impl MissingObjects {
         batch
     }
 
-    /// Whether the known holders still have this round to themselves, without a search for others.
+    /// Whether it is too early to search for more holders: the round is small and has just begun.
     fn is_in_head_start(&self) -> bool {
         self.order.len() <= SMALL_DOWNLOAD_OBJECTS && self.start.elapsed() < HEAD_START
     }
@@ -137,7 +137,7 @@ impl Content {
         let _guard = self.store.guard();
         let mut holders: BTreeMap<NodeId, ContentHolder> =
             holders.iter().map(|node| (*node, ContentHolder::default())).collect();
-        let mut idle_rounds = 0;
+        let mut stalled_rounds = 0;
         let mut is_announced = false;
 
         loop {
@@ -156,23 +156,25 @@ impl Content {
             let round = MissingObjects::new(objects, self.net.node());
             self.fetch_round(id, &round, &mut holders).await?;
 
-            // No request is open after a round, so every object that did not arrive is unrequested.
+            // Objects that did not arrive have been put back into `unrequested` by now. So if that
+            // set has shrunk, something did arrive.
             let has_progressed = round.unrequested.lock().len() < round.order.len();
             if has_progressed {
-                idle_rounds = 0;
+                stalled_rounds = 0;
                 continue;
             }
 
-            idle_rounds += 1;
-            if idle_rounds == MAX_IDLE_ROUNDS {
+            stalled_rounds += 1;
+            if stalled_rounds == MAX_STALLED_ROUNDS {
                 return Err(ContentFetchError::NoHolder(id));
             }
 
-            // Ask for everything again, because the holders may still be fetching the tree too.
+            // A holder may be downloading the tree itself, and may soon have the objects that it
+            // lacked. So forget what it lacked, and ask again after a pause.
             for holder in holders.values_mut() {
                 holder.lacking.clear();
             }
-            sleep(IDLE_PAUSE).await;
+            sleep(STALL_PAUSE).await;
         }
     }
 
@@ -220,7 +222,8 @@ impl Content {
                     let (node, holder) = result?;
                     holders.insert(node, holder);
 
-                    // Objects that this holder did not send go to those that have run out of work.
+                    // This holder may have left objects unsent. Restart the holders that had run
+                    // out of work, so that they can try those.
                     let idle_holders = holders
                         .extract_if(.., |_, holder| holder.is_idle && missing.has_work_for(holder));
                     for (node, holder) in idle_holders {
@@ -319,7 +322,8 @@ async fn receive(
             }
         }
 
-        // The store checks each hash, so what has arrived is worth storing even after a failure.
+        // Store what has arrived, even if the transfer then failed. This is safe with a faulty
+        // holder too, because the store checks each object's hash.
         let results: Vec<(ObjectId, Result<(), ContentError>)> = run(store, move |store| {
             Ok(objects.iter().map(|(id, bytes)| (*id, store.put_object(id, bytes))).collect())
         })

@@ -1,9 +1,9 @@
 //! Enforcement of rate limits.
 //!
-//! Each rule has a token bucket, either one for all callers or one for each *actor*, the caller by
-//! name. An operation takes a token from every rule that matches it, or from none. For a
-//! cluster-wide rule, the node gets its tokens from the Raft group in short-lived *grants*, so that
-//! most calls need no round trip.
+//! Each rule has either one token bucket for all callers, or one for each named caller (*actor*).
+//! An operation needs a token from every rule that matches it. If one rule refuses, the other
+//! tokens are put back. For a cluster-wide rule, the node gets its tokens from the Raft group in
+//! short-lived batches (*grants*), so that most calls need no round trip.
 
 use covey_cluster_logic::call_limits::{
     CallerCounters, GuardError, Limiter, QuotaRequest, RateLimited, RateReset, RateRule, RateRules,
@@ -46,7 +46,7 @@ impl Guard {
             return Ok(());
         }
 
-        // A quota request ends within the lifetime of a grant.
+        // A request for a grant times out after `TOKEN_GRANT_TTL`, so this leaves it enough time.
         let deadline = tokio::time::Instant::now() + 2 * Limiter::TOKEN_GRANT_TTL;
         self.take_tokens(actor, operation, deadline).await?;
         Ok(())
@@ -67,7 +67,7 @@ impl Guard {
         for rule in rules.rates.matching(operation) {
             let bucket_actor = if rule.share == RateSharing::Each { actor.as_ref() } else { None };
 
-            if let Err(limited) = self.take_one(rule, bucket_actor, deadline).await {
+            if let Err(limited) = self.take_token(rule, bucket_actor, deadline).await {
                 self.return_tokens(&taken_tokens);
 
                 let error = GuardError::Rate {
@@ -88,7 +88,7 @@ impl Guard {
     }
 
     /// Takes one token from `rule`, and waits for a grant until `deadline` if necessary.
-    async fn take_one(
+    async fn take_token(
         &self,
         rule: &RateRule,
         actor: Option<&Name>,
@@ -96,7 +96,7 @@ impl Guard {
     ) -> Result<(), RateLimited> {
         loop {
             let mut quota_response = std::pin::pin!(self.inner.quota_answered.notified());
-            // Registers before the check, so that no completed request is missed.
+            // Subscribe before checking the bucket, or we could miss a grant arriving in between.
             quota_response.as_mut().enable();
 
             let now = self.now();
@@ -116,8 +116,8 @@ impl Guard {
         }
     }
 
-    /// Requests a token grant in a separate task, since the requester may give up while others
-    /// wait.
+    /// Requests a token grant in a separate task. The call that triggered the request may be
+    /// cancelled, but other calls may still be waiting for the same grant.
     fn request_tokens(
         &self,
         requested_at: Instant,
@@ -131,6 +131,7 @@ impl Guard {
 
         self.inner.tasks.spawn(async move {
             let key = rate_key(&rule.operation, actor.as_ref());
+            // The Raft leader fills in `clock`.
             let request = QuotaRequest { key, quota: rule.quota, want: draw.want, clock: 0 };
             let grant = guard.inner.tokens.request_tokens(request, Limiter::TOKEN_GRANT_TTL).await;
 
@@ -144,7 +145,7 @@ impl Guard {
         self.inner.rules.load().rates.iter().any(|rule| rule.operation == operation)
     }
 
-    /// Applies resets of rate limits from the log, up to reset `number`.
+    /// Applies rate limit resets from the Raft log. `number` is the sequence number of the last.
     pub(crate) fn reset_rates(&self, resets: &[RateReset], number: u64) {
         let mut limiter = self.limiter();
         for reset in resets {
@@ -188,7 +189,8 @@ impl Guard {
 
             // A rule that has no bucket yet is listed all the same.
             if views.len() == count_before {
-                views.push(self.rate_view(rule, None, None));
+                let (no_actor, no_counters) = (None, None);
+                views.push(self.rate_view(rule, no_actor, no_counters));
             }
         }
 

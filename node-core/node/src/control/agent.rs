@@ -46,8 +46,8 @@ pub struct StartAgent {
     pub spec: AgentSpec,
     /// Preferred node: the agent runs there while the node is up.
     pub pin: Option<NodeId>,
-    /// Updates an agent of the same name; default `false`. An agent that runs with this
-    /// specification stays as it is.
+    /// Updates an existing agent of the same name; default `false`. If that agent already has this
+    /// specification, it keeps running undisturbed.
     pub replace: Option<bool>,
     /// Time to wait for a quorum if the agent is exclusive and no majority of the voters is
     /// reachable, in milliseconds: default 0, at most 600,000.
@@ -157,6 +157,7 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
     let deadline = Instant::now() + wait;
 
+    // Refuse to send the agent to a computer that another user has reserved.
     check_unreserved(control, &spec.name, pin, &spec.placement).await?;
     if replace {
         check_mounts(control, &spec).await?;
@@ -179,7 +180,8 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     }
 }
 
-/// Makes one attempt to start an agent. An exclusive agent needs a lease, and thus a majority.
+/// Makes one attempt to start an agent. An *exclusive* agent must never run twice, so it needs a
+/// lease, which only a Raft majority can grant.
 async fn try_start(control: &Control, class: PartitionClass, start: Command) -> ApiResult<()> {
     if class == PartitionClass::Exclusive {
         confirm_majority(control).await?;
@@ -190,6 +192,7 @@ async fn try_start(control: &Control, class: PartitionClass, start: Command) -> 
 /// Confirms by a linearizable read that a majority of the voters is reachable. The local view is
 /// not enough, because it counts a lost voter as reachable until a timeout expires.
 async fn confirm_majority(control: &Control) -> ApiResult<()> {
+    // Only the success of the read matters, so it reads nothing.
     control.node.primitives().read_all(Freshness::Linearizable, |_| ()).await?;
     Ok(())
 }
@@ -206,8 +209,8 @@ pub(super) async fn resume(control: &Control, request: ResumeAgent) -> ApiResult
     control.execute(Command::ResumeAgent { name: request.name }).await
 }
 
-/// Removes an agent after its credits are transferred to its owner. A later agent of the same name
-/// thus starts without credits.
+/// Removes an agent. Its market credits go back to its owner first, so that a later agent with the
+/// same name doesn't inherit them.
 pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult<()> {
     /// Shorter than the time for which a client waits for the response.
     const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(12);
@@ -229,8 +232,8 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
     }
     control.execute(Command::RemoveAgent { name }).await?;
 
-    // Reply only after the last snapshots: a removed agent is in no list, so the user could not see
-    // that it is still saving its files.
+    // Each instance takes a final snapshot of its data as it stops. A removed agent is no longer
+    // listed, so the user could not tell that it is still saving. We delay the reply instead.
     for agent in instances {
         await_last_snapshot(control, &agent.id, deadline).await?;
     }
@@ -238,14 +241,15 @@ pub(super) async fn remove(control: &Control, request: RemoveAgent) -> ApiResult
     Ok(())
 }
 
-/// Waits until the data folder of an instance is closed, at most until `deadline`.
+/// Waits until an instance has taken the final snapshot of its data, or until `deadline`.
 async fn await_last_snapshot(control: &Control, name: &Name, deadline: Instant) -> ApiResult<()> {
     const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
     while Instant::now() < deadline {
         let name = name.clone();
-        let is_open = control.node.read(move |node| node.has_open_folder(&name)).await?;
-        if !is_open {
+        let is_snapshot_pending =
+            control.node.read(move |node| node.has_open_folder(&name)).await?;
+        if !is_snapshot_pending {
             break;
         }
         sleep(CHECK_INTERVAL).await;
@@ -258,7 +262,10 @@ pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult
     let MoveAgent { name, to, force } = request;
 
     if let Some(node) = to {
-        check_unreserved(control, &name, Some(node), &Placement::default()).await?;
+        // Check that the target is not reserved and can run the agent, and that neither the move
+        // nor pinning the agent there would lose data or leave it behind.
+        let no_constraints = Placement::default();
+        check_unreserved(control, &name, Some(node), &no_constraints).await?;
         precondition::check(&control.node, Operation::Move(name.clone()), force).await?;
         check_target(control, name.clone(), node).await?;
         precondition::check(&control.node, Operation::Pin(name.clone(), node), force).await?;
@@ -267,8 +274,8 @@ pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult
     control.execute(Command::MoveAgent { name, to }).await
 }
 
-/// Fails if `node` lacks the program, a folder or an image of an agent. Without a response, the
-/// move itself shows whether the agent can run there.
+/// Fails if `node` lacks a program, folder or image that the agent needs. If `node` doesn't answer,
+/// we let the move go ahead, which will reveal any such problem.
 async fn check_target(control: &Control, name: Name, node: NodeId) -> ApiResult<()> {
     let query = PreflightQuery { agent: name.clone() };
     let reasons = control.node.parts.rpc.query(node, &query).await.unwrap_or_default();

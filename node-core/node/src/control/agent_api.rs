@@ -38,7 +38,7 @@ pub(crate) struct AgentApi {
     /// Caller for the node's user, set before the first agent runs. It cannot be passed to `new`,
     /// because it needs the host, and the host needs this API.
     user: OnceLock<Caller>,
-    /// Tasks that withdraw questions.
+    /// Background tasks that withdraw an agent's question to people once it stops waiting.
     tasks: TaskSet,
 }
 
@@ -117,13 +117,14 @@ impl AgentApi {
         Self { guard, content, user: OnceLock::new(), tasks: TaskSet::default() }
     }
 
-    /// Opens the API for the agents of `node`; later calls have no effect.
+    /// Connects the API to `node`, so that it can serve requests. Later calls have no effect.
     pub(crate) fn open(&self, node: &NodeHandle) {
         self.user.get_or_init(|| Caller::user(node));
     }
 
     async fn write_files(&self, tree: ContentId, folder: PathBuf) -> Result<(), String> {
-        self.content.restore(tree, &[], folder).await.map_err(|error| error.to_string())
+        let known_holders = [];
+        self.content.restore(tree, &known_holders, folder).await.map_err(|error| error.to_string())
     }
 
     /// Decrypts the secrets that an agent gets; fails if any of them is missing.
@@ -146,8 +147,7 @@ impl AgentApi {
         method: &str,
         params: &[u8],
     ) -> NodeApiResult {
-        // A request of an agent counts against the rate limits for the agent's name and those for
-        // all callers.
+        // The request counts against this agent's own rate limits, and against the shared ones.
         if let Err(refusal) = self.guard.admit(Some(&agent.name), method).await {
             return Err(node_api_error(&refusal.into()));
         }

@@ -14,8 +14,8 @@ use ts_rs::TS;
 use super::{ApiResult, Control};
 use crate::operations::backup::paths::local_folder;
 
-/// Time for which a new tree is spared from eviction. The client starts its agent at once, and the
-/// node looks for the trees of agents every five seconds.
+/// How long a new tree is protected from eviction before an agent refers to it. This is enough: the
+/// client starts its agent at once, and the node pins the trees of new agents every five seconds.
 const UNOWNED_TTL: Duration = Duration::from_secs(15);
 
 /// Combines `tree`, `files` and `paths`; a later file replaces an earlier file of the same path.
@@ -29,7 +29,7 @@ pub struct PackAgentFiles {
     pub paths: Vec<PackedPath>,
 }
 
-/// File or folder of this computer, with its place among the files of a program.
+/// A file or folder on this computer, and the name under which the program will see it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct PackedPath {
@@ -38,8 +38,8 @@ pub struct PackedPath {
     pub name: String,
 }
 
-/// Values for `runtime.files` and `runtime.tree`: small files travel with the specification, and
-/// large files through the content store.
+/// Values for `runtime.files` and `runtime.tree`. Small files are embedded in the specification;
+/// large ones stay in the content store, and are referred to by `tree`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct PackedFiles {
     pub files: Vec<SpecFile>,
@@ -56,7 +56,8 @@ pub(super) async fn pack(control: &Control, request: PackAgentFiles) -> ApiResul
     let content = &control.node.parts.content;
     let guard = content.store().guard();
     if let Some(tree) = tree {
-        content.fetch(tree, &[]).await?;
+        let known_holders = [];
+        content.fetch(tree, &known_holders).await?;
     }
 
     let (id, small_files) = content

@@ -2,7 +2,7 @@
 //!
 //! An agent can send a request in two ways: by writing it to its standard output, or by calling the
 //! control interface with its access token, as a job does too. A *program* is an agent or job that
-//! has shown such a token. Handlers that take a `Caller` serve people and programs alike.
+//! uses the second way. Handlers that take a `Caller` serve people and programs alike.
 
 use std::sync::Arc;
 
@@ -29,8 +29,8 @@ use crate::{
 pub(crate) struct Caller {
     /// Party for which the caller trades on the market: an agent, or the owner of the node.
     pub(super) party: TradingParty,
-    /// Program whose access token the request carries; `None` for the user, and for a request on the
-    /// standard output of an agent.
+    /// The program whose access token came with the request. `None` for the user, and for a request
+    /// that an agent wrote to its standard output.
     pub(crate) program: Option<ProgramIdentity>,
     /// Paired device from which the user sends the request.
     pub(super) device: Option<Name>,
@@ -123,8 +123,9 @@ impl Caller {
 
     /// Returns the session that holds a lease or waits at a barrier; `None` for a new session.
     ///
-    /// The commands in a script choose their sessions as a person does. Under the name of their
-    /// program they would count as one holder, and a lock would not keep them apart.
+    /// Unlike in [`Self::acting_name`], a program may choose any session, as a person can. A script
+    /// may run several `covey` commands in parallel. If they all used the program's name, they
+    /// would count as one holder, and would all get the same lock at once.
     ///
     /// # Errors
     ///
@@ -147,7 +148,7 @@ impl Caller {
         }
 
         let Some(name) = name else {
-            let reason = "state the name of an agent that runs on this node".to_owned();
+            let reason = "give the name of an agent that runs on this computer".to_owned();
             return Err(ErrorCode::BadArguments { reason }.into());
         };
 

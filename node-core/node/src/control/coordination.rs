@@ -92,6 +92,9 @@ pub struct ReopenDecision {
 /// Maximum value of `wait_ms` in a command.
 const MAX_WAIT: Duration = Duration::from_hours(1);
 
+/// Passed to `propose` by the commands that don't accept an idempotency key.
+const NO_IDEMPOTENCY_KEY: Option<String> = None;
+
 pub(super) async fn coordination(
     control: &Control,
     _: GetCoordination,
@@ -123,7 +126,7 @@ pub(super) async fn decision(caller: &Caller, request: ReadDecision) -> ApiResul
 
 pub(super) async fn reopen(control: &Control, request: ReopenDecision) -> ApiResult<()> {
     let command = CoordinationCommand::Reopen { question: request.question };
-    propose(&control.caller, command, None).await?;
+    propose(&control.caller, command, NO_IDEMPOTENCY_KEY).await?;
     Ok(())
 }
 
@@ -147,7 +150,8 @@ fn fenced(fence: Option<Fence>, command: CoordinationCommand) -> CoordinationCom
     }
 }
 
-/// Returns the session of a request: `requested`, or a newly generated one.
+/// Returns the `requested` session, or a newly generated one. A *session* here is just a name that
+/// tells apart the lock holders or barrier parties on one node.
 ///
 /// An idempotency key requires a named session, because a retry would otherwise get a different
 /// session.

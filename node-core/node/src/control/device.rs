@@ -24,9 +24,9 @@ use crate::serve::{
     https::{DeviceKey, DeviceRole, Devices, panel_host},
 };
 
-/// Changes that a responder may make. Each acts on work that others have defined, so none runs a
-/// new program.
-const RESPONSES: [&str; 9] = [
+/// The changes that a device with the role `Responder` may make. They all act on things that exist
+/// already, so such a device can't make the cluster run a new program.
+const RESPONDER_COMMANDS: [&str; 9] = [
     "agent.restart",
     "agent.resume",
     "agent.stop",
@@ -59,7 +59,7 @@ pub struct RevokeDevice {
     pub name: Name,
 }
 
-/// Link that pairs a device. No later command returns it.
+/// A link that pairs a device. It is shown only this once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct DeviceLink {
     /// Address of the panel, with the code in the fragment: `https://HOST:4704/#pair=CODE`.
@@ -111,7 +111,7 @@ pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<De
 pub(super) async fn revoke(control: &Control, request: RevokeDevice) -> ApiResult<()> {
     let device = request.name.clone();
     with_devices(control, move |devices| devices.revoke(&request.name)).await?;
-    record(control, EventKind::DeviceRevoked { device }).await;
+    record_event(control, EventKind::DeviceRevoked { device }).await;
     Ok(())
 }
 
@@ -123,12 +123,14 @@ pub(crate) async fn finish_pairing(control: Control, code: String) -> ApiResult<
     let key = devices.keys.find(&secret).ok_or(ErrorCode::Unauthorized)?;
 
     let role = format!("{:?}", key.scope).to_lowercase();
-    record(&control, EventKind::DevicePaired { device: key.name, role }).await;
+    record_event(&control, EventKind::DevicePaired { device: key.name, role }).await;
     Ok(secret)
 }
 
-/// Executes a command of a paired device. A change is recorded first, so that a device cannot avoid
-/// the record by closing its connection.
+/// Executes a command for a paired device.
+///
+/// A change is logged before it runs. Otherwise the device could close its connection at the right
+/// moment, and make the change without leaving a trace.
 pub(crate) async fn call_as_device(
     mut control: Control,
     key: DeviceKey,
@@ -137,7 +139,7 @@ pub(crate) async fn call_as_device(
 ) -> ApiResult<Value> {
     check_command(key.scope, command)?;
     if let Some(event) = request_event(&key.name, command, &arguments) {
-        record(&control, event).await;
+        record_event(&control, event).await;
     }
 
     control.caller.device = Some(key.name);
@@ -165,7 +167,7 @@ fn command_target(arguments: &Value) -> Option<String> {
         let Some(value) = arguments.pointer(pointer) else { continue };
 
         if let Some(text) = value.as_str() {
-            // A line break could forge a line of the record.
+            // With a line break, a device could fake an extra entry in the event log.
             return Some(text.replace(char::is_control, " "));
         }
         if let Some(number) = value.as_u64() {
@@ -177,7 +179,7 @@ fn command_target(arguments: &Value) -> Option<String> {
 }
 
 /// Adds `event` to the event log. A failure does not fail the command.
-async fn record(control: &Control, event: EventKind) {
+async fn record_event(control: &Control, event: EventKind) {
     // A node that cannot write to its disk reports that as a problem already.
     if let Err(error) = control.execute(Command::NoteSettings { events: vec![event] }).await {
         tracing::warn!(%error, "event of a device was not recorded");
@@ -201,19 +203,20 @@ fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
         return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
     };
 
+    // Translate the role that a node needs for the command into the role that a device needs.
     // `None` means that no device may execute the command.
     let least_role = match entry.role {
         // The metrics token would stay valid after the device is revoked.
         Role::Observer if command == "metrics.token" => None,
         Role::Observer if entry.tier == ConfirmationLevel::Read => Some(DeviceRole::Observer),
-        // A change that even an observer may make concerns the computer itself: its token, its
-        // devices, its membership.
+        // The remaining observer commands change the computer itself: its token, its devices or its
+        // membership. Like admin commands, they are off limits to devices.
         Role::Observer | Role::Admin => None,
         Role::Worker | Role::Operator if command.starts_with("exec.") => None,
-        Role::Worker | Role::Operator if RESPONSES.contains(&command) => {
+        Role::Worker | Role::Operator if RESPONDER_COMMANDS.contains(&command) => {
             Some(DeviceRole::Responder)
         }
-        // A person must be able to read the text that they approve.
+        // A responder can approve things, so it must be able to read what it approves.
         Role::Worker if command == "session.subject" => Some(DeviceRole::Responder),
         Role::Worker | Role::Operator => Some(DeviceRole::Operator),
     };
@@ -248,7 +251,7 @@ mod tests {
         assert_eq!(verdicts("agent.logs"), [true; 3]);
         assert_eq!(verdicts("metrics.token"), [false; 3]);
         assert_eq!(verdicts("session.subject"), [false, true, true]);
-        for command in RESPONSES {
+        for command in RESPONDER_COMMANDS {
             assert_eq!(verdicts(command), [false, true, true], "{command}");
         }
         for command in ["agent.start", "workflow.start", "task.submit", "folder.list", "data.files"]

@@ -236,6 +236,7 @@ pub(super) async fn append(caller: &Caller, request: AppendEvents) -> ApiResult<
             body: event.body.into(),
             correlation: event.correlation,
             parent: event.parent,
+            // Placeholders: the node sets the real class and batch when it stores the event.
             class: EventClass::Local,
             batch: None,
             source: source.clone(),
@@ -265,7 +266,8 @@ pub(super) async fn query(control: &Control, query: EventQuery) -> ApiResult<Eve
 
 pub(super) async fn get(control: &Control, request: GetEvent) -> ApiResult<Option<EventView>> {
     let EventId { origin, seq } = request.event;
-    let records = control.caller.store.load_events(origin, seq, 1).await?;
+    let limit = 1;
+    let records = control.caller.store.load_events(origin, seq, limit).await?;
     Ok(records.into_iter().next().map(EventView::from))
 }
 
@@ -292,20 +294,20 @@ fn check_limit(limit: Option<u32>) -> ApiResult<()> {
     Ok(())
 }
 
-/// Rejects unknown event kinds, with a list of the known kinds, and invalid prefixes of event
-/// types.
+/// Checks one entry of a `kinds` filter. An entry with a dot selects application events by their
+/// type. Any other entry must name one of Covey's own event kinds, which the error then lists.
 fn check_kind(kind: &str) -> ApiResult<()> {
     if kind.contains('.') {
         return check_type_prefix(kind);
     }
 
-    // Serde knows all kinds, and lists them in its error for an unknown variant.
+    // We keep no list of the kinds. Instead we let serde parse a stub event of this kind, because
+    // its "unknown variant" error lists all valid kinds.
     match serde_json::from_value::<EventKind>(serde_json::json!({ "kind": kind })) {
         Err(error) if error.to_string().starts_with("unknown variant") => {
             Err(ErrorCode::BadArguments { reason: error.to_string() }.into())
         }
-        // The kind is known. Any other error only means that the test value lacks the kind's
-        // fields.
+        // The kind is known. Any other error only means that the stub lacks the kind's fields.
         _ => Ok(()),
     }
 }
@@ -328,15 +330,16 @@ fn id_and_parent(event: &EventView) -> (EventId, Option<EventId>) {
     (event.id(), event.report().and_then(|report| report.parent))
 }
 
-/// Orders parents before children. Timestamps do not suffice, because a clock that is far ahead may
-/// stamp a parent later than its child.
+/// Reorders `items` so that each parent comes before its children. Sorting by timestamp is not
+/// enough: if the parent was recorded on a node whose clock runs ahead, it looks newer than its
+/// child.
 ///
 /// `id_and_parent` returns the id of an item and the id of its parent.
 pub(super) fn causal<T, I: Copy + Ord>(
     items: Vec<T>,
     id_and_parent: impl Fn(&T) -> (I, Option<I>),
 ) -> Vec<T> {
-    let mut unordered_ids: BTreeSet<I> =
+    let mut unplaced_ids: BTreeSet<I> =
         items.iter().map(&id_and_parent).map(|(id, _)| id).collect();
     let mut children_by_parent: BTreeMap<I, Vec<T>> = BTreeMap::new();
     let mut ordered = Vec::with_capacity(items.len());
@@ -345,7 +348,7 @@ pub(super) fn causal<T, I: Copy + Ord>(
         // An item waits if its parent is in the list but has not been placed yet.
         let (_, parent) = id_and_parent(&item);
         if let Some(parent) = parent
-            && unordered_ids.contains(&parent)
+            && unplaced_ids.contains(&parent)
         {
             children_by_parent.entry(parent).or_default().push(item);
             continue;
@@ -355,7 +358,7 @@ pub(super) fn causal<T, I: Copy + Ord>(
         let mut ready = vec![item];
         while let Some(next) = ready.pop() {
             let (id, _) = id_and_parent(&next);
-            unordered_ids.remove(&id);
+            unplaced_ids.remove(&id);
             ordered.push(next);
 
             if let Some(children) = children_by_parent.remove(&id) {

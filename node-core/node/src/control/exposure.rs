@@ -13,7 +13,8 @@ use ts_rs::TS;
 use super::{ApiResult, Control, ErrorCode, import::blocking};
 use crate::{observe::inspect::RemovalQuery, operations::apply::contents};
 
-/// Lists what a present or former member held, and the members that have not heard of its removal.
+/// Lists what a current or former member had access to, and which members don't know yet that it
+/// was removed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct GetExposure {
@@ -42,19 +43,21 @@ pub(super) async fn get(control: &Control, request: GetExposure) -> ApiResult<Ex
     };
 
     // Every member stores the specifications, so whatever they contain in plain text is exposed.
-    let PlainPasswords { mut secrets, places } = plain_passwords(control).await?;
+    let PlainPasswords { mut secrets, places: password_fields } = plain_passwords(control).await?;
     secrets.extend(held.secrets);
     held.secrets = secrets.into_iter().collect();
-    let passwords = places.into_iter().collect();
+    let passwords = password_fields.into_iter().collect();
 
-    // The report must not wait for the Raft group, whose majority may be lost with the member.
+    // Losing the member may have cost the Raft group its majority. The report is still needed then,
+    // so read the schedules from the local replica instead of waiting for the group.
     let group = control.node.parts.consensus.group();
     let schedules = match group {
         Some(group) => group.read_tasks(|state| schedules_owned_by(state, id)),
         None => Vec::new(),
     };
 
-    let uninformed = if held.is_removed { uninformed(control, id).await? } else { Vec::new() };
+    let uninformed =
+        if held.is_removed { uninformed_members(control, id).await? } else { Vec::new() };
     Ok(ExposureView { held, passwords, schedules, uninformed })
 }
 
@@ -71,7 +74,8 @@ fn schedules_owned_by(state: &ClusterState, owner: NodeId) -> Vec<Name> {
 async fn plain_passwords(control: &Control) -> ApiResult<PlainPasswords> {
     let mut contents = contents::read_all(&control.node).await?;
 
-    // Earlier versions of the agents are still on the disk, so they are searched too.
+    // Earlier versions of the agents are still on the disk, so they are searched too. Only the
+    // specification matters for the search; the other fields are placeholders.
     for spec in control.node.read(Node::spec_history).await? {
         contents.agents.push(ExistingAgent { spec, on: None, is_stopped: false });
     }
@@ -80,14 +84,14 @@ async fn plain_passwords(control: &Control) -> ApiResult<PlainPasswords> {
 }
 
 /// Returns the members that do not know of the removal of `removed`, or that do not respond.
-async fn uninformed(control: &Control, removed: NodeId) -> ApiResult<Vec<NodeId>> {
+async fn uninformed_members(control: &Control, removed: NodeId) -> ApiResult<Vec<NodeId>> {
     let members: Vec<NodeId> = control.view_now().await?.nodes.iter().map(|node| node.id).collect();
     let query = RemovalQuery { node: removed };
     let responses = control.node.parts.rpc.query_all(&members, &query).await;
 
     let uninformed = responses
         .into_iter()
-        .filter(|(_, knows)| *knows != Some(true))
+        .filter(|(_, knows_of_removal)| *knows_of_removal != Some(true))
         .map(|(member, _)| member)
         .collect();
     Ok(uninformed)

@@ -56,7 +56,7 @@ impl PullAgentImages {
     pub const TIMEOUT: Duration = ImageQuery::TIMEOUT;
 }
 
-/// Chooses the reaction to newer images of an agent. Restarts nothing.
+/// Sets what Covey does when newer images of an agent become available. Restarts nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct SetAgentUpdates {
@@ -89,7 +89,7 @@ pub(super) async fn list(control: &Control, request: GetAgentImages) -> ApiResul
 }
 
 pub(super) async fn check(control: &Control, request: CheckAgentImages) -> ApiResult<()> {
-    // Only an image with a tag can have a newer version.
+    // Fail early if no image has a tag, because only a tag can point to a newer version.
     tagged_images(control, &request.name).await?;
 
     ask_about_images(control, &request.name, ImageAction::Check).await?;
@@ -110,7 +110,9 @@ pub(super) async fn pull(
         return Err(refusal(reason, format!("Choose from {known}.")));
     }
 
-    // Pin the running images first, because a failed update can only fall back to pinned images.
+    // If the update fails, the agent is rolled back to its previous specification. A bare tag in
+    // that specification would by then point to the new image, so first pin the images that run
+    // now.
     if images.values().any(|image| image.hash().is_none()) {
         let running = ask_about_images(control, &name, ImageAction::Pin).await?;
         set_pins(control, &name, &running).await?;
@@ -129,13 +131,15 @@ pub(super) async fn pull(
 }
 
 pub(super) async fn set_updates(control: &Control, request: SetAgentUpdates) -> ApiResult<()> {
-    let present = spec_in_effect(control, &request.name).await?;
-    let mut spec = AgentSpec::clone(&present);
+    let current = spec_in_effect(control, &request.name).await?;
+    let mut spec = AgentSpec::clone(&current);
     let Runtime::Project(project) = &mut spec.runtime else {
         return Err(needs("an update of images", "an agent whose image has a tag"));
     };
     project.updates = Some(request.policy);
 
+    // An automatic update runs unattended, and relies on the rollback. If the agent keeps data in
+    // places that a rollback can't restore, the user has to accept that risk explicitly.
     if spec.update_mode() == UpdateMode::Automatic
         && let Some(places) = UnprotectedPlace::list(&spec.update_obstacles())
     {
@@ -181,17 +185,18 @@ async fn tagged_images(control: &Control, name: &Name) -> ApiResult<ServiceImage
     Ok(images)
 }
 
-/// Updates an agent to these pins. Reads its specification again, which may have changed during a
-/// pull.
+/// Updates an agent to use the image digests in `pins`, and returns the changed fields.
+///
+/// The specification is read again here, because someone may have edited it during a long pull.
 async fn set_pins(
     control: &Control,
     name: &Name,
     pins: &ServiceImages,
 ) -> ApiResult<Vec<FieldChange>> {
-    let present = spec_in_effect(control, name).await?;
-    let mut spec = AgentSpec::clone(&present);
+    let current = spec_in_effect(control, name).await?;
+    let mut spec = AgentSpec::clone(&current);
     spec.runtime.set_pins(pins);
-    if spec == *present {
+    if spec == *current {
         return Ok(Vec::new());
     }
 

@@ -25,17 +25,17 @@ use crate::operations::{
 
 /// Maximum size in bytes of a file whose kind is recognized. Imports have the same limit.
 const MAX_FILE_LEN: u64 = 2 << 20;
-/// Maximum number of listed names of a folder; the top of a project has a few dozen.
+/// Maximum number of entries listed for a folder. A project's top folder has a few dozen.
 const MAX_NAMES: usize = 1_000;
 
-/// Recognizes a file or a folder.
+/// Finds out what kind of file or folder a path refers to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct IdentifyFile {
     /// Path on this computer; with `text`, the name of the file.
     pub path: String,
-    /// Contents of a file whose folder is unknown.
+    /// Contents of the file, if the client sends them instead of a path to read.
     pub text: Option<String>,
 }
 
@@ -44,9 +44,9 @@ pub struct IdentifyFile {
 pub struct FileIdentity {
     /// `None` for a folder, and for any file that describes no agents and no workflow.
     pub format: Option<FileFormat>,
-    /// Sorted names in a folder; `None` for a file.
+    /// Sorted names of a folder's entries; `None` for a file.
     pub names: Option<Vec<String>>,
-    /// `true` for a text that mentions the variable `PORT`, as the source of a web service does.
+    /// `true` if the file mentions the variable `PORT`, which suggests the source of a web service.
     pub uses_port: bool,
 }
 
@@ -57,21 +57,22 @@ pub struct FileIdentity {
 pub struct PlanImport {
     /// Path on this computer; with `text`, the name of the file.
     pub path: String,
-    /// Contents of a file whose folder is unknown.
+    /// Contents of the file, if the client sends them instead of a path to read.
     pub text: Option<String>,
-    /// Project of Compose to adopt. Its containers name the file if `path` is empty.
+    /// Existing Compose project to take over. If `path` is empty, the compose file is found through
+    /// the labels of the project's containers.
     pub stack: Option<String>,
-    /// Texts of the files that this computer cannot read, by absolute path.
+    /// Contents of the files that this computer cannot read, by absolute path.
     pub files: Option<BTreeMap<String, String>>,
     /// Values for the references in the file. Of the node's environment, only `HOME` is used.
     pub variables: Option<BTreeMap<String, String>>,
-    /// Beginning of the name of each agent.
+    /// Prefix for the name of each agent.
     pub prefix: Option<Name>,
     /// Profiles of services to include.
     pub profiles: Option<Vec<String>>,
     /// Names of the variables that do not become secrets.
     pub plain: Option<Vec<String>>,
-    /// Classes of mounts, by source.
+    /// Class chosen for each mount, keyed by the mount's source.
     pub mounts: Option<BTreeMap<String, MountClass>>,
 }
 
@@ -91,8 +92,8 @@ pub struct CompareImport {
     pub plan: ImportPlan,
 }
 
-/// Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
-/// first failure.
+/// Applies a plan: compares it with the cluster, and makes the resulting changes in order. Stops at
+/// the first failure, but continues if the client disconnects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -132,7 +133,8 @@ fn identify_path(path: &Path) -> io::Result<FileIdentity> {
     }
 
     // A large or binary file is not an error: it counts as a file of no known format.
-    let text = check_file(path).and_then(|()| fs::read_to_string(path)).unwrap_or_default();
+    let text =
+        check_small_regular_file(path).and_then(|()| fs::read_to_string(path)).unwrap_or_default();
     Ok(identify_text(path, &text))
 }
 
@@ -171,9 +173,10 @@ pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<Im
 
         blocking(move || Ok(covey_import::plan_text(Path::new(&path), text, &options))).await?
     } else {
-        // When a stack is adopted without a path, the labels of its containers name the file.
-        let is_labelled = path.is_empty() && options.name.is_some();
-        let file = if is_labelled { None } else { Some(local_folder(&path)?) };
+        // When a Compose project is taken over without a path, its compose file is found through
+        // the labels of its containers.
+        let find_file_by_labels = path.is_empty() && options.name.is_some();
+        let file = if find_file_by_labels { None } else { Some(local_folder(&path)?) };
         Box::pin(apply::stacks::plan_file(&control.node, file, options)).await
     };
 
@@ -195,6 +198,7 @@ pub(super) async fn preview(
         }
     };
 
+    // Complete the plan by giving each mount of a stack its class.
     apply::classify(&control.node, &mut plan).await?;
     let (_, comparison) = contents::compare(&control.node, &plan).await?;
     Ok(ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None })
@@ -215,7 +219,7 @@ pub(super) async fn export(control: &Control, _: ExportCluster) -> ApiResult<Clu
 }
 
 /// Checks that `path` is a small regular file: reading a pipe or a device might never end.
-fn check_file(path: &Path) -> io::Result<()> {
+fn check_small_regular_file(path: &Path) -> io::Result<()> {
     let metadata = fs::metadata(path)?;
     if metadata.is_file() && metadata.len() <= MAX_FILE_LEN {
         Ok(())

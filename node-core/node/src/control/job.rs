@@ -31,7 +31,7 @@ pub struct RunJobs {
     pub jobs: Vec<JobSpec>,
 }
 
-/// Runs a map whose jobs the client makes, in answer to [`JobReply::Wanted`].
+/// Runs a map. The client supplies the jobs bit by bit, whenever it gets [`JobReply::Wanted`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RunMap {
@@ -42,8 +42,8 @@ pub struct RunMap {
     pub size: usize,
     /// Maximum number of jobs that are queued or running; default 2,000.
     pub max_open: Option<u16>,
-    /// `false` if the first failure cancels a detached map. The client of any other map decides
-    /// that itself, since a download may fail too.
+    /// Whether a detached map continues after a job has failed. If the map is not detached, its
+    /// client decides when to stop, because the client's download of a result can fail too.
     pub keep_going: bool,
     /// `true` if the map continues without the client, which first sends all jobs.
     pub detach: bool,
@@ -83,25 +83,27 @@ pub struct JobOutputView {
     pub is_cut: bool,
 }
 
-/// Message of a client at the socket for jobs.
+/// Message from a client to the node, on the job socket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum JobRequest {
     /// Runs jobs, which are cancelled when the socket closes.
     Run(RunJobs),
-    /// Starts the one map of this socket.
+    /// Starts a map. A socket can run only one.
     Map(RunMap),
-    /// Supplies wanted jobs of the map, by index; `None` skips an index.
+    /// Supplies the jobs that [`JobReply::Wanted`] asked for, by index; `None` skips an index.
     Supply(Vec<(usize, Option<JobSpec>)>),
-    /// Sends the results of the detached map with this id, until its end.
+    /// Asks for the results of the detached map with this id, until the map has ended.
     Wait(u64),
-    /// Sends the output of a job, with `follows` until the job has ended. Each binary message holds
-    /// the number of a stream, 1 or 2, and output; an empty one follows the last.
-    /// Without `is_exact`, secrets in the standard output appear as `***`.
+    /// Asks for the output of a job. If `follows` is set, output keeps coming until the job ends.
+    ///
+    /// The output arrives in binary messages, whose first byte is 1 for standard output and 2 for
+    /// standard error. An empty message marks the end. Unless `is_exact` is set, secrets in the
+    /// standard output appear as `***`.
     Read { job: u64, follows: bool, is_exact: bool },
 }
 
-/// Message to a client at the socket for jobs.
+/// Message from the node to a client, on the job socket.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum JobReply {
@@ -187,6 +189,7 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
     control.caller.check_job_access(request.job)?;
     let mut view = control.caller.task_client.job(request.job).await?;
 
+    // Rebuild the job's task only to learn which queue it waits in.
     if view.state == TaskPhase::Queued
         && view.reason.is_none()
         && let Ok(NewTask { queue, .. }) = NewTask::job(&view.spec, view.by)
@@ -200,6 +203,8 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
 
 /// Explains why no computer has started `job`, which waits in `queue`.
 async fn explain_wait(control: &Control, job: &JobView, queue: Queue) -> ApiResult<String> {
+    // Find the computers that could run the job, first with and then without those that other users
+    // have reserved. The difference shows whether a reservation is the cause.
     let mut candidates = control.caller.messages().task_candidates(vec![queue]).await?;
     let suitable: Vec<_> = candidates.values().flatten().cloned().collect();
     control.caller.task_client.apply_reservations(&mut candidates)?;
@@ -221,9 +226,9 @@ async fn explain_wait(control: &Control, job: &JobView, queue: Queue) -> ApiResu
     }
 
     let reason = if job.spec.secrets.is_empty() {
-        "no computer may run it: check the labels, which computers run programs of others, \
-         that one has Linux or macOS and can confine a confined job, and that the submitter \
-         is an operator"
+        "no computer may run it: check that a computer with Linux or macOS has the required \
+         labels, accepts programs from other computers and can confine the job if it is confined, \
+         and that the job comes from an operator"
     } else {
         "no computer may run it: check that the submitter and a computer that runs its \
          programs may read its secrets, and check the labels"
@@ -254,7 +259,9 @@ pub(super) async fn output(control: &Control, request: GetJobOutput) -> ApiResul
     }
 
     // The channel also closes when the reader fails, so its result has to be checked.
-    reader.await.map_err(|_ended| ErrorCode::Stopping)??;
+    let read_result = reader.await.map_err(|_ended| ErrorCode::Stopping)?;
+    read_result?;
+
     Ok(JobOutputView { text: String::from_utf8_lossy(&text).into_owned(), is_cut })
 }
 
@@ -276,7 +283,7 @@ fn describe_needs(spec: &JobSpec) -> String {
     labels.join(", ")
 }
 
-/// Returns the binary message for a piece of output.
+/// Encodes a piece of output as a binary message; [`JobRequest::Read`] describes the format.
 pub(crate) fn to_message(frame: OutputFrame) -> Vec<u8> {
     let number = match frame.stream {
         JobStream::Stdout => 1,

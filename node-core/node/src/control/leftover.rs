@@ -1,4 +1,4 @@
-//! Commands about leftovers: files that agents and jobs wrote, and that no snapshot has.
+//! Commands about *leftovers*: files that an agent or a job wrote, but that are in no snapshot.
 //!
 //! Leftovers are not replicated. They stay on the computer where they were written, so each command
 //! asks the reachable members for them.
@@ -54,12 +54,14 @@ pub(super) async fn list(
     request: ListLeftovers,
 ) -> ApiResult<Vec<LeftoverView>> {
     let ListLeftovers { agent, job, node } = request;
-    Ok(collect(control, node, &LeftoversQuery { agent, job, id: None }).await)
+    Ok(query_members(control, node, &LeftoversQuery { agent, job, id: None }).await)
 }
 
 pub(super) async fn download(control: &Control, request: DownloadLeftover) -> ApiResult<()> {
     let parts = &control.node.parts;
     let folder = local_folder(&request.folder)?;
+
+    // Check the destination before any files are transferred.
     let target = folder.clone();
     parts
         .content
@@ -70,7 +72,7 @@ pub(super) async fn download(control: &Control, request: DownloadLeftover) -> Ap
     // The member that has the files puts them into its blob store, and this node fetches them.
     let leftover = find(control, &request.id).await?;
     let response = parts.rpc.query(leftover.node, &StoreLeftoverQuery(request.id)).await;
-    let tree = outcome(&leftover, response)?;
+    let tree = check_response(&leftover, response)?;
     Ok(parts.content.restore(tree, &[leftover.node], folder).await?)
 }
 
@@ -78,11 +80,11 @@ pub(super) async fn remove(control: &Control, request: RemoveLeftover) -> ApiRes
     let leftover = find(control, &request.id).await?;
     let query = RemoveLeftoverQuery(request.id);
     let response = control.node.parts.rpc.query(leftover.node, &query).await;
-    Ok(outcome(&leftover, response)?)
+    Ok(check_response(&leftover, response)?)
 }
 
 /// Returns the matching leftovers of `node`, or else of all reachable members, newest first.
-async fn collect(
+async fn query_members(
     control: &Control,
     node: Option<NodeId>,
     query: &LeftoversQuery,
@@ -105,10 +107,12 @@ async fn collect(
     leftovers
 }
 
-/// Returns the leftover with an id. If two members claim the id, neither is believed.
+/// Looks up a leftover by its id on all reachable members. If two members report the same id, we
+/// can't tell which one is meant, so it counts as not found.
 async fn find(control: &Control, id: &str) -> Result<LeftoverView, BackupError> {
     let query = LeftoversQuery { id: Some(id.to_owned()), ..LeftoversQuery::default() };
-    let matches = collect(control, None, &query).await;
+    let only_on_node = None;
+    let matches = query_members(control, only_on_node, &query).await;
 
     match matches.as_slice() {
         [leftover] => Ok(leftover.clone()),
@@ -117,7 +121,7 @@ async fn find(control: &Control, id: &str) -> Result<LeftoverView, BackupError> 
 }
 
 /// Interprets a member's response about `leftover`; `None` means that the member did not respond.
-fn outcome<T>(
+fn check_response<T>(
     leftover: &LeftoverView,
     response: Option<Result<T, String>>,
 ) -> Result<T, BackupError> {

@@ -28,7 +28,8 @@ const PREVIEWED_COMMANDS: usize = 3;
 pub struct StartMap {
     /// Name in lists; default: the name of the program.
     pub name: Option<Name>,
-    /// Command line, as for a shell. With inputs, `{}` and its forms stand for the file.
+    /// Command line, as for a shell. The placeholder `{}` and its variants stand for the input
+    /// file.
     pub command: String,
     /// Files with one job each, at most 10,000; a folder stands for the visible files directly in
     /// it. Empty for a single job.
@@ -81,8 +82,8 @@ pub struct MapPreviewView {
 
 requests_with! {
     {}
-    /// Lists at most 200 maps and single jobs of the cluster: the open ones first, then the newest.
-    /// Older detached maps of this node follow.
+/// Lists at most 200 maps and single jobs of the cluster: unfinished ones first, then the newest.
+/// They are followed by this node's older detached maps, which run without a client.
     ListMaps
 }
 
@@ -93,11 +94,11 @@ requests_with! {
     }
     /// Lists at most 200 jobs of a map, the failed ones first.
     ListMapItems
-    /// Ends the open jobs of a map, and starts no further jobs.
+/// Cancels the queued and running jobs of a map, and starts no further jobs.
     CancelMap
-    /// Runs the failed and cancelled jobs of a map of this node again.
+/// Retries the failed and cancelled jobs of a map that this node started.
     ResumeMap
-    /// Runs an ended map of this node again as a new one, with the present contents of its files.
+/// Starts a new copy of a finished map of this node, with the current contents of its files.
     RepeatMap
 }
 
@@ -107,6 +108,7 @@ pub(super) async fn start(control: &Control, request: StartMap) -> ApiResult<Map
     let files = local_paths(&request.files)?;
     let results = request.results.as_deref().map(local_folder).transpose()?;
 
+    // The settings that all jobs share, limited to the rights that the caller has.
     let common = control.caller.restrict_job(JobSpec {
         node: request.node,
         env: request.env,
@@ -119,7 +121,7 @@ pub(super) async fn start(control: &Control, request: StartMap) -> ApiResult<Map
     let mut plan = MapPlan {
         name: request.name,
         line: request.command,
-        inputs: Vec::new(),
+        inputs: Vec::new(), // Filled in below, because finding the inputs reads the disk.
         prepared: None,
         files,
         results,
@@ -194,14 +196,16 @@ pub(super) async fn cancel(control: &Control, request: CancelMap) -> ApiResult<(
     control.node.primitives().wait_for_group().await?;
     let maps = &control.node.parts.maps;
 
-    // The open jobs are cancelled even if their submitter does not respond.
-    let halted = maps.halt(request.map).await;
+    // First tell the node that drives the map to stop submitting jobs. That node may be
+    // unreachable. We still cancel the jobs that it has submitted, and report the failure only
+    // afterwards.
+    let halt_result = maps.halt(request.map).await;
     let open_jobs = maps.open_jobs(request.map)?;
     for jobs in open_jobs.chunks(Tasks::MAX_SUBMISSION) {
         control.caller.task_client.cancel(jobs.to_vec()).await?;
     }
 
-    Ok(halted?)
+    Ok(halt_result?)
 }
 
 pub(super) async fn resume(control: &Control, request: ResumeMap) -> ApiResult<()> {

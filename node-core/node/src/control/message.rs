@@ -1,8 +1,8 @@
 //! Commands that send messages to agents.
 //!
 //! A *call* waits for the agent's reply, whereas a *notification* only waits until it is in the
-//! agent's mailbox. Either can be broadcast to many agents. A call can also be *submitted*, which
-//! returns a handle at once, with which the reply is fetched later.
+//! agent's mailbox. Either can be broadcast to many agents. A client that doesn't want to wait can
+//! *submit* a call instead: it gets a handle at once, and uses it to fetch the reply later.
 
 mod topic;
 
@@ -39,14 +39,14 @@ pub struct CallAgent {
     /// Timeout in milliseconds: default `calls.timeout`, at most 600,000.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout_ms: Option<u64>,
-    /// Caller to whose rate limits the call counts; default `operator`.
+    /// Name under which the call is counted for rate limits; default `operator`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<Name>,
     /// Idempotency key, at most 64 bytes: the node of the agent remembers the reply for ten
     /// minutes, so that a retry does not repeat the call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<String>,
-    /// W3C trace context; default: the context of the call that the calling agent handles.
+    /// W3C trace context. By default, an agent continues the trace of the call that it is handling.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traceparent: Option<TraceContext>,
 }
@@ -55,7 +55,7 @@ impl CallAgent {
     /// Maximum timeout, which is as long as a person would wait.
     pub const MAX_TIMEOUT: Duration = Duration::from_mins(10);
 
-    /// Returns the call that `caller` makes.
+    /// Validates the request, and converts it to a call on behalf of `caller`.
     pub(super) fn into_rpc_call(self, caller: &Caller) -> ApiResult<RpcCall> {
         let Self { name, method, params, timeout_ms, session, key, traceparent } = self;
         let actor = caller.acting_name(session)?;
@@ -108,7 +108,7 @@ pub struct Broadcast {
     pub params: serde_json::Value,
     /// Timeout for all replies, in milliseconds: default `calls.timeout`, at most 600,000.
     pub timeout_ms: Option<u64>,
-    /// Caller to whose rate limits the calls count; default `operator`.
+    /// Name under which the calls are counted for rate limits; default `operator`.
     pub session: Option<Name>,
     /// Sends notifications, which have no reply; default `false`.
     pub notice: Option<bool>,
@@ -205,7 +205,7 @@ pub(super) async fn broadcast(
     let params = encode_params(&params);
     let expects_response = !notice.unwrap_or(false);
 
-    send(messages, names, |name| {
+    send_to_all(messages, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
         RpcCall { actor: actor.clone(), expects_response, trace: caller.trace, ..call }
     })
@@ -233,11 +233,11 @@ pub(super) async fn result(caller: &Caller, request: GetResult) -> ApiResult<Cal
     Ok(CallState { pending: false, answer, error })
 }
 
-/// Sends all calls concurrently; returns the outcomes in the order of the agents' names.
-async fn send(
+/// Sends a call to each agent in `names` concurrently, and returns the outcomes sorted by name.
+async fn send_to_all(
     messages: &Messages,
     mut names: Vec<Name>,
-    call: impl Fn(Name) -> RpcCall,
+    make_call: impl Fn(Name) -> RpcCall,
 ) -> ApiResult<Vec<TargetOutcome>> {
     names.sort();
     names.dedup();
@@ -245,7 +245,7 @@ async fn send(
         return Err(SendMessageError::TooMany.into());
     }
 
-    let calls = names.iter().cloned().map(call).collect();
+    let calls = names.iter().cloned().map(make_call).collect();
     let results = messages.call_all(calls).await;
 
     let mut outcomes = Vec::with_capacity(names.len());

@@ -56,16 +56,16 @@ pub struct MetricRow {
     pub description: String,
 }
 
-/// Reads time series of a node or an agent. Series of an agent combine all nodes that ran the
-/// agent, and those of a service are the sums over its replicas.
+/// Reads time series of a node or an agent. An agent's series combine the measurements of all nodes
+/// that ran it. If the agent has replicas, their values are added up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct GetMetrics {
     /// Node or agent.
     pub subject: Subject,
-    /// Metrics to read; default: all metrics of the subject's kind, and those that the agent reports
-    /// itself.
+    /// Metrics to read; default: all metrics of the subject's kind, and those that the agent
+    /// reports itself.
     pub metrics: Option<Vec<Metric>>,
     /// Time span in seconds, up to now: default 900, at most 31 days.
     pub span_s: Option<u32>,
@@ -87,7 +87,7 @@ pub struct MetricsRead {
     pub silent: Vec<NodeId>,
 }
 
-/// Reads one metric of every node.
+/// Reads one metric of every node, for a heat map.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -118,7 +118,7 @@ pub struct HeatView {
 pub struct HeatRow {
     pub node: NodeId,
     pub name: String,
-    /// `true` if the member itself replied; otherwise the values are from a copy.
+    /// `true` if the member itself replied; otherwise any values come from another member's copy.
     pub answered: bool,
     /// Mean of each step, `null` without a measurement.
     pub values: Vec<Option<f32>>,
@@ -178,11 +178,13 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
         }
     };
 
+    // Unless the client has chosen metrics, include the agent's own, self-reported ones.
     let own = metrics.is_none();
     let request = HistoryRequest { sources, window, metrics: select_metrics(metrics, kind)?, own };
     let histories = request.read(control, subject.node()).await?;
 
-    // An unrelated agent may be named like a replica, such as `web.2`, and must not be counted.
+    // Replicas are recognized by their names: `web.2` is replica 2 of `web`. But a separate agent
+    // may happen to be called `web.2` too, and its values must not be added to those of `web`.
     let views = control.view_now().await?;
     let unrelated_agents: BTreeSet<_> = views
         .agents
@@ -194,7 +196,7 @@ pub(super) async fn get(control: &Control, request: GetMetrics) -> ApiResult<Met
     let records = histories.iter().flat_map(MemberHistory::records);
     let sum = SeriesSum::new(window, records, |source| match subject.agent() {
         Some(_) if unrelated_agents.contains(source) => None,
-        Some(service) => replica_number(source, service),
+        Some(agent) => replica_number(source, agent),
         // A node counts as a single replica.
         None => Some(1),
     });
@@ -225,8 +227,9 @@ pub(super) async fn heat(control: &Control, request: GetHeat) -> ApiResult<HeatV
     let request =
         HistoryRequest { sources: SeriesSources::Node, window, metrics: vec![metric], own: false };
 
+    let only_member = None;
     let mut rows = Vec::new();
-    for history in request.read(control, None).await? {
+    for history in request.read(control, only_member).await? {
         let series = SeriesSum::of(window, history.records(), &MetricSource::Node).view(metric);
         rows.push(HeatRow {
             values: series.mean,
@@ -260,7 +263,7 @@ pub(super) async fn live_members(control: &Control) -> ApiResult<Vec<NodeId>> {
 }
 
 /// Queries all members that are up; `None` marks a member without a response.
-pub(super) async fn query_present<Q: PeerQuery>(
+pub(super) async fn query_live_members<Q: PeerQuery>(
     control: &Control,
     query: &Q,
 ) -> ApiResult<Vec<(NodeId, Option<Q::Response>)>> {

@@ -1,8 +1,8 @@
 //! Commands that list language models and chat with them.
 //!
-//! A model server, such as Ollama, is *shared* with the cluster by an agent that stands for it. The
-//! catalog lists the models of all shared servers. It also has *offers*: servers that run on this
-//! computer and are not shared yet, each with the specification that would share it.
+//! A model server, such as Ollama, is *shared* with the cluster by starting an agent that points to
+//! it. The catalog lists the models of all shared servers. It also has *offers*: servers that run
+//! on this computer and are not shared yet, each with a ready-made specification for that agent.
 
 use covey_node_logic::node::AgentView;
 use covey_types::{
@@ -53,7 +53,7 @@ pub struct ModelRow {
     /// `true` if the server has used up its token budget for today.
     pub is_used_up: bool,
     pub priority: ServerPriority,
-    /// `true` if prompts leave the cluster.
+    /// `true` for a hosted API, where prompts leave the cluster.
     pub is_hosted: bool,
     /// `false` if the name suggests a model for embeddings, ranking, speech or images.
     pub can_chat: bool,
@@ -73,7 +73,7 @@ pub struct ModelUse {
     pub usage: ModelUsage,
 }
 
-/// Model server on this computer that `agent.start` with `spec` shares with the cluster.
+/// Unshared model server on this computer. Passing `spec` to `agent.start` shares it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ModelOffer {
     /// Program that usually listens at the port.
@@ -171,6 +171,7 @@ async fn find_offers(control: &Control) -> ApiResult<Vec<ModelOffer>> {
     let views = control.view_now().await?;
     let parts = &control.node.parts;
     if parts.is_isolated {
+        // A node of the demo ignores the real model servers on its machine.
         return Ok(Vec::new());
     }
 
@@ -197,7 +198,7 @@ fn is_name_taken(agents: &[AgentView], name: &Name) -> bool {
     agents.iter().any(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id) == name)
 }
 
-/// Describes the agent that shares a server, under the first free name.
+/// Builds the offer for `server`, naming the proposed agent with the first name that is not taken.
 fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelOffer> {
     let FoundServer { software, port, models, needs_key } = server;
 
@@ -210,7 +211,8 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
 
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port, url: None });
     if needs_key {
-        // Only an agent with a URL adds a key to its requests.
+        // Covey adds an API key to requests only if the agent gives the server as a URL. So use a
+        // URL even though the server is local; `port` is then unused, and is 0.
         let secret = format!("{}_API_KEY", spec.name).to_uppercase().replace('-', "_");
         spec.secrets.push(SecretName::new(&secret).ok()?);
         spec.runtime =
@@ -227,8 +229,10 @@ fn offer(server: FoundServer, is_taken: impl Fn(&Name) -> bool) -> Option<ModelO
 pub(super) async fn chat(control: &Control, chat: ChatWithModel) -> ApiResult<ModelAnswer> {
     let gateway = control.node.parts.gateway.with_own_connections();
     let account = Account::Owner(control.node.id());
+    // A single chat has no related chats that should go to other computers.
+    let spread = None;
     let reply = gateway
-        .chat(&to_json(&chat), account, None)
+        .chat(&to_json(&chat), account, spread)
         .await
         .map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
 

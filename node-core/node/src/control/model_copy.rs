@@ -15,8 +15,8 @@ use crate::serve::model_copies::{
 };
 pub use crate::serve::model_copies::{ModelCopyState, ModelCopyView};
 
-/// Starts to copy the model of a shared Ollama or llama.cpp. The same request continues a copy that
-/// has failed.
+/// Starts copying a model from a shared Ollama or llama.cpp server. Repeating the request resumes a
+/// copy that has failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -38,7 +38,7 @@ pub struct CopyModelFile {
     pub to: NodeId,
 }
 
-/// Ends a copy, and removes it from the list. A complete model stays.
+/// Cancels a copy, and removes it from the list. A model that was copied completely is kept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct CancelModelCopy {
@@ -108,7 +108,7 @@ pub(super) async fn copy_file(
     let CopyModelFile { path, to } = request;
     let node = control.node.id();
     if !Path::new(&path).is_absolute() {
-        let reason = "the file needs its whole path".to_owned();
+        let reason = "the file needs an absolute path".to_owned();
         return Err(ErrorCode::BadArguments { reason }.into());
     }
     if to == node {
@@ -140,7 +140,7 @@ pub(super) async fn list(control: &Control, _: ListModelCopies) -> ApiResult<Mod
 pub(super) async fn cancel(control: &Control, request: CancelModelCopy) -> ApiResult<()> {
     let to = request.to.unwrap_or_else(|| control.node.id());
     let query = CancelCopyQuery { model: request.model };
-    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(silent_receiver)?;
+    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(no_response_error)?;
     response.map_err(|error| rejection(error.to_string()))
 }
 
@@ -151,11 +151,11 @@ async fn start(
     sources: Vec<CopySource>,
 ) -> ApiResult<ModelCopyView> {
     let query = StartCopyQuery { sources };
-    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(silent_receiver)?;
+    let response = control.node.parts.rpc.query(to, &query).await.ok_or_else(no_response_error)?;
     response.map_err(|error| rejection(error.to_string()))
 }
 
-fn silent_receiver() -> ApiError {
+fn no_response_error() -> ApiError {
     rejection("the receiving computer does not answer".to_owned())
 }
 

@@ -15,7 +15,7 @@ use super::{ApiResult, Control, ErrorCode};
 pub use crate::operations::backup::protection::MountView;
 use crate::operations::{apply, backup::protection};
 
-/// Gives the mounts of a plan their classes, and changes nothing.
+/// Returns an import plan with a class assigned to each mount. Changes nothing in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ClassifyImport {
@@ -55,7 +55,8 @@ pub(super) async fn list(control: &Control, request: ListMounts) -> ApiResult<Ve
 pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiResult<()> {
     let SetMountClass { name, source, class } = request;
 
-    // The change is applied as an import of this one agent, which replaces the present version.
+    // Mount classes are assigned by imports, so import the stack's current specification again with
+    // the new choice, and let the result replace the stack.
     let mut agent = ImportedAgent::new(name.to_string(), spec_of(control, name).await?);
     agent.mount_choices.insert(source, class);
     let plan = ImportPlan {
@@ -66,7 +67,10 @@ pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiR
     };
 
     let commands = Box::new(control.clone());
-    let outcomes = Box::pin(apply::run(commands, &control.data, plan, true, &[])).await?;
+    let replace = true;
+    let names_to_remove: &[Name] = &[];
+    let outcomes =
+        Box::pin(apply::run(commands, &control.data, plan, replace, names_to_remove)).await?;
 
     match outcomes.into_iter().find_map(|outcome| outcome.error) {
         Some(reason) => Err(ErrorCode::BadArguments { reason }.into()),

@@ -47,8 +47,8 @@ pub struct NameToRegister {
 pub struct NameOutcomes {
     /// Error for each name; `null` if the name was registered.
     pub outcomes: Vec<Option<ApiError>>,
-    /// Fencing token for each name that this node holds in a namespace with the backend
-    /// `consensus`.
+    /// Fencing token for each name; `null` unless this node owns the name and its namespace has the
+    /// backend `consensus`.
     pub tokens: Vec<Option<u64>>,
 }
 
@@ -135,8 +135,8 @@ const MAX_NAMES: usize = 1_000;
 pub(super) async fn register(control: &Control, request: Register) -> ApiResult<NameOutcomes> {
     check_name_count(request.names.len())?;
 
-    let requested_names: Vec<Name> = request.names.iter().map(|claim| claim.name.clone()).collect();
-    let names = request.names.into_iter().map(|claim| (claim.name, claim.metadata)).collect();
+    let requested_names: Vec<Name> = request.names.iter().map(|entry| entry.name.clone()).collect();
+    let names = request.names.into_iter().map(|entry| (entry.name, entry.metadata)).collect();
     let command = match request.holder {
         None => Command::Register { names },
         Some(holder) => Command::Name(NameCommand::RegisterFor { holder, names }),
@@ -148,13 +148,13 @@ pub(super) async fn register(control: &Control, request: Register) -> ApiResult<
     };
 
     Ok(NameOutcomes {
-        tokens: requested_names.iter().map(|name| token(control, name)).collect(),
+        tokens: requested_names.iter().map(|name| fencing_token(control, name)).collect(),
         outcomes: outcomes.into_iter().map(|outcome| outcome.err().map(Into::into)).collect(),
     })
 }
 
 /// Returns the fencing token of a name that this node holds.
-fn token(control: &Control, name: &Name) -> Option<u64> {
+fn fencing_token(control: &Control, name: &Name) -> Option<u64> {
     let route = control.node.lookup(name)?;
     if route.node == control.node.id() { route.token } else { None }
 }
@@ -208,7 +208,8 @@ async fn lookup_linearizable(control: &Control, name: Name) -> ApiResult<Option<
         .await?;
 
     let Some(NameLease { node, token, .. }) = lease else { return Ok(None) };
-    Ok(Some(NameHolder { node, epoch: Epoch(0), token: Some(token), index: Some(index) }))
+    let no_agent_epoch = Epoch(0);
+    Ok(Some(NameHolder { node, epoch: no_agent_epoch, token: Some(token), index: Some(index) }))
 }
 
 pub(super) async fn search(caller: &Caller, query: NameQuery) -> ApiResult<NamePage> {

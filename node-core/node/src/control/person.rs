@@ -25,8 +25,8 @@ use ts_rs::TS;
 use super::{ApiResult, Control, ErrorCode, caller::Caller, dispatch::key};
 use crate::work::tasks::SchemaValidator;
 
-/// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer is
-/// `true` to approve, or `false` to reject.
+/// Asks people, and waits for an answer or the deadline. Without `options` and `schema` the answer
+/// is `true` to approve, or `false` to reject.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -46,7 +46,8 @@ pub struct AskPerson {
     pub timeout_ms: Option<u64>,
     /// Only node whose user may answer; default: any.
     pub node: Option<NodeId>,
-    /// Least role of the nodes whose users may answer; default `operator`, or `worker` with `node`.
+    /// Minimum role that a node needs for its user to answer; default `operator`, or `worker` if
+    /// `node` is given.
     pub role: Option<Role>,
     /// Idempotency key: a repeated request returns the answer to the first one.
     pub key: Option<String>,
@@ -73,8 +74,8 @@ pub struct ListQuestions {
 
 /// Default time for an answer; long, because people are not always at a computer.
 pub(crate) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
-/// Maximum time between two checks of an open question. Polling is needed because a forced recovery
-/// replaces the Raft group that is being watched.
+/// Maximum time between two checks of an open question. Watching the Raft group is not enough: a
+/// forced recovery replaces the group, and the old one would never report the answer.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Time for which the submission of an answer is retried. It outlasts several elections, so that a
 /// person need not answer twice after the loss of the leader.
@@ -82,7 +83,7 @@ const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
     let key = key(request.key.clone())?;
-    let plan = plan(caller, request).await?;
+    let plan = build_plan(caller, request).await?;
 
     let primitives = &caller.primitives.consensus;
     let (cluster, question) = open_question(primitives, plan, key).await?;
@@ -121,10 +122,11 @@ pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
 
     let device = control.caller.device.clone();
     let command = QuestionCommand::Answer { question, role: plan.role, answer, device };
-    group.propose(command, None, DELIVERY_TIMEOUT).await?;
+    let idempotency_key = None;
+    group.propose(command, idempotency_key, DELIVERY_TIMEOUT).await?;
 
-    // Wait until this node has applied the answer, so that the next read shows it. A failure is
-    // ignored, because the answer is already committed.
+    // An empty linearizable read waits until this node has applied the answer, so that the client's
+    // next read shows it. A failure is ignored, because the answer is already committed.
     let _ = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await;
     Ok(())
 }
@@ -135,11 +137,11 @@ pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
 /// waiting for a leader that may have been lost.
 async fn find_plan(group: &RaftGroup, question: u64) -> Result<QuestionPlan, ProposeError> {
     let find = |state: &ClusterState| Some(state.questions().get(question)?.plan.clone());
-    if let (Some(plan), _) = group.read_local(find) {
+    if let (Some(plan), _revision) = group.read_local(find) {
         return Ok(plan);
     }
 
-    let (plan, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
+    let (plan, _revision) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
     plan.ok_or_else(|| unknown_question_error(question))
 }
 
@@ -150,7 +152,7 @@ pub(crate) async fn questions(
     let group = control.node.primitives().wait_for_group().await?;
     let raft_clock = group.raft_clock();
 
-    let (views, _) = group.read_local(|state| {
+    let (views, _revision) = group.read_local(|state| {
         let questions = state.questions();
         questions
             .iter_open()
@@ -176,17 +178,19 @@ fn question_view(question: &PersonQuestion, raft_clock: u64) -> QuestionView {
     view
 }
 
-/// Withdraws a question. After a failure, the question ends at its deadline.
+/// Tries to withdraw a question. If that fails, the question simply expires at its deadline.
 pub(crate) async fn withdraw(primitives: &Primitives, cluster: ClusterId, question: u64) {
     let Ok(group) = primitives.wait_for_group().await else { return };
 
-    // In a different cluster, the number belongs to a different question.
+    // This node may have joined another cluster since it asked. There, the same number would refer
+    // to an unrelated question.
     if group.cluster() != cluster {
         return;
     }
 
     let command = QuestionCommand::Withdraw { question };
-    if let Err(error) = group.propose(command, None, PROPOSE_TIMEOUT).await {
+    let idempotency_key = None;
+    if let Err(error) = group.propose(command, idempotency_key, PROPOSE_TIMEOUT).await {
         tracing::debug!(question, %error, "a question was not withdrawn");
     }
 }
@@ -199,14 +203,14 @@ pub(crate) async fn wait_for_end(
 ) -> ApiResult<QuestionView> {
     loop {
         let group = primitives.wait_for_group().await?;
-        // In another cluster, the number belongs to another question.
+        // If this node has joined another cluster meanwhile, it will never learn the answer.
         if group.cluster() != cluster {
             return Err(ErrorCode::NoAnswer.into());
         }
 
         // Subscribe before reading, so that no change in between is missed.
         let mut changes = group.follow(StatePart::Questions);
-        let (ended, _) = group.read_local(|state| ended_question(state, id));
+        let (ended, _revision) = group.read_local(|state| ended_question(state, id));
         if let Some(view) = ended? {
             return Ok(view);
         }
@@ -233,7 +237,7 @@ fn ended_question(state: &ClusterState, id: u64) -> Result<Option<QuestionView>,
 }
 
 /// Validates a request, and fills in its defaults.
-async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
+async fn build_plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
     let AskPerson { question: text, options, schema, default, timeout_ms, node, role, .. } =
         request;
 

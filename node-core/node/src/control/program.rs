@@ -25,12 +25,14 @@ use super::{
 const REFUSAL_EVENT: &str = "program.refused";
 
 impl Caller {
-    /// Checks that the caller may execute `command`, and records a refused change as an event.
+    /// Checks that the caller may execute `command`. If a program is refused a command that would
+    /// have changed something, the attempt is recorded as an event.
     pub(crate) async fn check_command(&self, command: &str) -> ApiResult<()> {
         let is_permitted = match (&self.program, program_access(command)) {
             (Some(ProgramIdentity::Job(job)), _) if job.has_ended() => {
                 return Err(ErrorCode::Unauthorized.into());
             }
+            // A caller that is not a program is a person, who may use every command.
             (None, _)
             | (Some(_), ProgramAccess::Programs)
             | (Some(ProgramIdentity::Agent(_)), ProgramAccess::Agents)
@@ -64,9 +66,11 @@ impl Caller {
         Err(refusal(format!("The program has not started job {id}")))
     }
 
-    /// Checks that the submitter of the calling job may still run jobs, and that this node still
-    /// accepts that job. The check is needed because this node submits the children of a job, so
-    /// that they count as its own jobs.
+    /// If the caller is a job, checks that it may still submit child jobs.
+    ///
+    /// This node submits the children in its own name, so they run with this node's rights. Without
+    /// the check, a job from another computer could keep starting jobs after that computer has lost
+    /// its role, or after this node has stopped accepting its jobs.
     pub(crate) async fn check_submitter(&self) -> ApiResult<()> {
         let Some(job) = self.job() else { return Ok(()) };
         let views = self.view_now().await?;
@@ -98,7 +102,7 @@ impl Caller {
         }
 
         match self.job() {
-            Some(parent) => child_of(parent, spec).map_err(refusal),
+            Some(parent) => restrict_to_parent(parent, spec).map_err(refusal),
             None => Ok(spec),
         }
     }
@@ -131,16 +135,16 @@ fn accepts_foreign(policy: ProgramPolicy, job: &JobIdentity) -> bool {
 }
 
 /// Limits `spec` to the rights of the job `parent`. The error names a right that `parent` lacks.
-fn child_of(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
+fn restrict_to_parent(parent: &JobIdentity, spec: JobSpec) -> Result<JobSpec, String> {
     if let Some(secret) = spec.secrets.iter().find(|secret| !parent.secrets.contains(secret)) {
         return Err(format!("A job passes on only its own secrets, and lacks {}", secret.as_str()));
     }
 
-    let Some(outer) = &parent.confinement else { return Ok(spec) };
+    let Some(parent_confinement) = &parent.confinement else { return Ok(spec) };
 
     // The child of a confined job is confined too, even if it does not ask for that.
     let confinement = spec.confinement.clone().unwrap_or_default();
-    if let Some(path) = confinement.path_beyond(outer) {
+    if let Some(path) = confinement.path_beyond(parent_confinement) {
         return Err(format!("A confined job passes on only its own paths, and lacks {path}"));
     }
 

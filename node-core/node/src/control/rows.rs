@@ -55,11 +55,11 @@ impl RowChanges {
 
     /// Records that the row `old` has become `new`.
     fn push_changed<R: TopicRow>(&mut self, old: &R, new: &R) {
-        let before = row(old);
-        let now = row(new);
-        let is_numeric_change = differs_only_in_numbers(&before, &now);
+        let old_json = row(old);
+        let new_json = row(new);
+        let is_numeric_change = differs_only_in_numbers(&old_json, &new_json);
 
-        match diff_fields(&before, now) {
+        match diff_fields(&old_json, new_json) {
             Ok(changed_fields) if is_numeric_change => self.numbers.push(changed_fields),
             Ok(changed_fields) => self.rows.push(changed_fields),
             Err(full_row) => {
@@ -71,9 +71,11 @@ impl RowChanges {
     }
 }
 
-/// Returns the changes of `topic` since `before`; `None` yields all rows.
+/// Returns the changes of `topic` since `before`. If `before` is `None`, returns a snapshot.
 pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> RowChanges {
     match topic {
+        // The status and the pairing state are single values, and are treated as tables with one
+        // row.
         Topic::Status => {
             diff_table(before.map(|views| from_ref(&views.status)), from_ref(&now.status))
         }
@@ -163,15 +165,16 @@ fn diff_fields(old: &Value, mut new: Value) -> Result<Value, Value> {
     Ok(new)
 }
 
-/// Compares two windows of a stream, in which rows appear but never change. Rows that left the
-/// window are not removed.
+/// Compares two versions of an append-only list, of which a view holds only the newest rows. Old
+/// rows that have dropped out of the view are not reported as removed: the subscriber keeps them.
 fn diff_stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
     let Some(before) = before else { return diff_table(None, now) };
 
     let old_keys: BTreeSet<R::Key> = before.iter().map(TopicRow::key).collect();
     let new_rows: Vec<&R> = now.iter().filter(|new| !old_keys.contains(&new.key())).collect();
 
-    // If the windows do not overlap, rows may have been missed, so send a snapshot.
+    // If the two versions have no row in common, further rows may have come and gone in between. A
+    // patch would hide that gap, so send a snapshot.
     let are_all_new = !now.is_empty() && new_rows.len() == now.len();
     let is_snapshot = are_all_new && !old_keys.is_empty();
 
@@ -185,7 +188,7 @@ fn diff_stream<R: TopicRow>(before: Option<&[R]>, now: &[R]) -> RowChanges {
 /// Implements [`TopicRow`] for entries of the form `Row, Key: |row| key;`.
 ///
 /// With `Row as Type`, the row is converted to that type only when it is sent.
-macro_rules! keys {
+macro_rules! impl_topic_rows {
     ($($row:ty $(as $sent:ty)?, $key:ty: |$view:ident| $value:expr;)*) => {$(
         impl TopicRow for $row {
             type Key = $key;
@@ -204,7 +207,7 @@ macro_rules! keys {
     )*};
 }
 
-keys! {
+impl_topic_rows! {
     StatusView, &'static str: |_view| "status";
     PairingView, &'static str: |_view| "pairing";
     NodeView, NodeId: |view| view.id;

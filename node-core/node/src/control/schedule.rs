@@ -34,15 +34,15 @@ pub struct AddSchedule {
     pub cron: String,
     /// Name of the time zone, such as `Europe/Berlin`; default: the zone of this computer.
     pub zone: Option<String>,
-    /// Rule for runs that no node could start at their time.
+    /// What to do about runs that no node could start on time.
     #[serde(default)]
     #[ts(as = "Option<MissedRule>", optional)]
     pub missed: MissedRule,
-    /// Rule for runs whose predecessor has not ended.
+    /// What to do if a run is due while the previous run has not ended.
     #[serde(default)]
     #[ts(as = "Option<OverlapRule>", optional)]
     pub overlap: OverlapRule,
-    /// Rule for the computer without a majority, when the other of two is lost.
+    /// What to do if one of two computers is lost, so that the other has no majority.
     #[serde(default)]
     #[ts(as = "Option<AloneRule>", optional)]
     pub alone: AloneRule,
@@ -78,7 +78,7 @@ pub struct SchedulePreview {
 pub enum ScheduledWork {
     /// Command, without standard input. A run whose computer is lost starts again on another one.
     Job(#[ts(type = "Partial<JobSpec>")] JobSpec),
-    /// Task for an agent, without key and payment.
+    /// Task for an agent, without an idempotency key or a payment.
     Task(NewTaskRequest),
 }
 
@@ -138,6 +138,8 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
         .and_then(|calendar| calendar.next(now))
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
 
+    // The task's `session` names its submitter. It is left empty at first, and then set to the name
+    // of the schedule for both kinds of work.
     let task = match work {
         ScheduledWork::Job(job) => job_task(&job, control.node.id(), alone)?,
         ScheduledWork::Task(task) => task.into_task(None, &control.caller)?,
@@ -146,13 +148,15 @@ pub(super) async fn add(control: &Control, request: AddSchedule) -> ApiResult<Sc
     let plan = Box::new(SchedulePlan { cron, zone: zone.clone(), missed, overlap, task, alone });
 
     let command = if replace {
-        // This node becomes the owner, so it has to keep the files of the job from now on.
+        // Replacing a schedule makes this node its owner, and the owner keeps the job's files.
+        // Fetch them from whichever members have announced that they have them.
         let files: Vec<_> = match plan.task.payload.job() {
             Some(job) => job.files().collect(),
             None => Vec::new(),
         };
+        let known_holders: &[NodeId] = &[];
         for id in files {
-            control.node.parts.content.fetch(id, &[]).await?;
+            control.node.parts.content.fetch(id, known_holders).await?;
         }
         ScheduleCommand::Change { name, plan, after: now }
     } else {
@@ -211,13 +215,18 @@ pub(super) async fn run(control: &Control, request: RunSchedule) -> ApiResult<Sc
 /// Proposes a change, and waits until this node has applied it.
 async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<ScheduleResponse> {
     let group = control.node.primitives().wait_for_group().await?;
-    let ApplyResponse::Schedules(response) = group.propose(command, None, PROPOSE_TIMEOUT).await?
+    let idempotency_key = None;
+    let ApplyResponse::Schedules(response) =
+        group.propose(command, idempotency_key, PROPOSE_TIMEOUT).await?
     else {
         return Err(ProposeError::Unknown.into());
     };
 
-    // Wait until this node has applied the change, so that the next read shows it. A failure is
-    // ignored, because the change is already committed.
+    // An empty linearizable read waits until this node has applied the change, so that the client's
+    // next read shows it. A failure is ignored, because the change is already committed.
+    //
+    // The wait is skipped if this node works in an overlay: a local copy of the state that it uses
+    // while it has no majority. A linearizable read would need that majority.
     if !group.has_overlay() {
         let _ = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await;
     }
@@ -225,7 +234,7 @@ async fn propose(control: &Control, command: ScheduleCommand) -> ApiResult<Sched
     Ok(response)
 }
 
-/// Returns the task that runs a job, on another computer if the first one is lost.
+/// Validates the job of a schedule, and wraps it in the task that is submitted for each run.
 fn job_task(job: &JobSpec, owner: NodeId, alone: AloneRule) -> ApiResult<NewTask> {
     job.check().map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     if job.command.is_empty() || job.stdin.is_some() || job.arguments.is_some() {
@@ -243,6 +252,8 @@ fn view(name: &Name, schedule: &Schedule, tasks: &Tasks, now: Wall) -> ScheduleV
     let Schedule { plan, owner, last, .. } = schedule;
     let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
 
+    // `last` is the latest planned time that has been handled. It is later than `now` if this
+    // node's clock is behind, and must not be shown as the next run then.
     let next = Calendar::new(cron, zone).and_then(|calendar| calendar.next(now.max(*last)));
     let timeout_ms = task.stated_timeout_ms();
 

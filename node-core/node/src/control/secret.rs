@@ -28,7 +28,8 @@ pub struct SetSecret {
     pub name: SecretName,
     /// Value of at most [`SecretValue::MAX_LEN`] bytes.
     pub value: SecretValue,
-    /// Readers; default: the present ones, or all operators and admins for a new secret.
+    /// Members that may read the secret; default: unchanged, or all operators and admins if it is
+    /// new.
     #[ts(optional)]
     pub audience: Option<Audience>,
 }
@@ -61,6 +62,7 @@ pub(super) async fn set(control: &Control, request: SetSecret) -> ApiResult<()> 
 
     control.execute(Command::SetSecret { name: name.clone(), value, audience }).await?;
     if sets_readers {
+        // A stack's stored compose text can contain the secret's value, so its readers must follow.
         stack_text::update_readers(&control.node, &name).await?;
     }
 
@@ -87,6 +89,8 @@ pub(super) async fn revert(control: &Control, request: RevertSecret) -> ApiResul
 pub(super) async fn share(control: &Control, request: ShareSecret) -> ApiResult<()> {
     let ShareSecret { name, audience } = request;
     control.execute(Command::ShareSecret { name: name.clone(), audience }).await?;
+
+    // A stack's stored compose text can contain the secret's value, so its readers must follow.
     Ok(stack_text::update_readers(&control.node, &name).await?)
 }
 
@@ -98,15 +102,16 @@ pub(super) async fn remove(control: &Control, request: RemoveSecret) -> ApiResul
     control.execute(Command::RemoveSecret { name: request.name }).await
 }
 
-/// Stores the credentials in the value of the setting `key` as secrets, and returns the value that
-/// refers to them.
+/// Moves any credentials in `value`, the new value of the setting `key`, into secrets. Returns the
+/// value with references to these secrets in place of the credentials.
 ///
-/// No secret is overwritten, so the present value keeps working if the change fails, and earlier
-/// versions of the settings can be restored.
+/// A changed credential gets a new secret instead of overwriting the old one. That way the current
+/// setting keeps working if the change fails, and earlier versions can still be restored.
 pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiResult<String> {
-    // The callback fails at the first credential, so a success means that there is none.
-    if let Ok(unchanged) = conceal_credentials(key, value, |_| Err(())) {
-        return Ok(unchanged);
+    // First check whether there is any credential at all. This callback fails as soon as it is
+    // called for one, so a success means that there is none.
+    if let Ok(plain_value) = conceal_credentials(key, value, |_| Err(())) {
+        return Ok(plain_value);
     }
 
     let scope = format!("{key}/");
@@ -118,6 +123,7 @@ pub(super) async fn conceal(control: &Control, key: &Name, value: &str) -> ApiRe
     })
     .map_err(|reason| ErrorCode::BadArguments { reason })?;
 
+    // `find_or_add_secret` has appended the secrets that don't exist yet. Store those now.
     let new_secrets = known.split_off(stored_count);
     for (name, value) in new_secrets {
         control.execute(Command::SetSecret { name, value, audience: None }).await?;

@@ -43,7 +43,8 @@ pub struct StartSession {
     #[serde(default)]
     #[ts(optional, as = "Option<String>")]
     pub subject: String,
-    /// Stored files with the file `subject`, in place of `subject`: a text of at most 8 MiB.
+    /// Alternative to `subject` for texts of up to 8 MiB: the id of an uploaded folder that has the
+    /// text in a file named `subject`.
     pub stored_subject: Option<ContentId>,
     /// Options of the protocol as text, by name.
     #[serde(default)]
@@ -72,12 +73,12 @@ pub struct StartSession {
     pub max_messages: Option<u32>,
     /// Priority, which determines the available capacity; default `normal`.
     pub priority: Option<SessionPriority>,
-    /// Requesting client on this node.
+    /// Name of the client that makes the request; unrelated to the number of the new session.
     pub session: Option<Name>,
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub tags: Vec<String>,
-    /// Field of knowledge, on which weights may depend; default `general`.
+    /// Field of knowledge, on which the weights of votes may depend; default `general`.
     pub domain: Option<Name>,
     /// Idempotency key: a repeated request returns the first response.
     pub key: Option<String>,
@@ -144,7 +145,7 @@ pub struct AnswerInSession {
     pub answer: serde_json::Value,
 }
 
-/// Rates a participant of a past session; later weights depend on the ratings.
+/// Rates a participant of a past session. Ratings affect the weight of its votes in later sessions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct AssessParticipant {
@@ -158,15 +159,17 @@ pub struct AssessParticipant {
 
 /// Maximum time for which a command waits for the end of a session.
 const MAX_WAIT: Duration = Duration::from_hours(1);
-/// Default timeout for the response of a model in milliseconds. A CPU loads a model and reads some
-/// pages in this time.
+/// Default time for which `session.wait` waits, in milliseconds.
+const DEFAULT_WAIT_MS: u64 = 60_000;
+/// Default timeout for the response of a model in milliseconds. It is long enough for a computer
+/// without a GPU to load the model and read a few pages of text.
 const MODEL_TIMEOUT_MS: u64 = 5 * 60 * 1_000;
 /// Default timeout for the response of a person in milliseconds, as for any question.
 const PERSON_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
 /// Number of rounds of the longest protocol: a review with five proposals.
 const MAX_ROUNDS: u64 = 10;
-/// Maximum length of a subject for agents, as JSON. The rest of a call is left for the texts of a
-/// review or a panel.
+/// Maximum length of a subject for agents, as JSON. It leaves 128 KiB of a call for the other texts
+/// that a review or a panel sends along with the subject.
 const MAX_AGENT_SUBJECT_LEN: usize = MAX_BODY_LEN - (128 << 10);
 
 pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<SessionStarted> {
@@ -185,7 +188,8 @@ pub(super) async fn start(caller: &Caller, request: StartSession) -> ApiResult<S
 
 pub(super) async fn get(caller: &Caller, request: GetSession) -> ApiResult<SessionView> {
     let session = request.session;
-    view_or_error(session, caller.session_client.session(session, Duration::ZERO).await?)
+    let no_wait = Duration::ZERO;
+    view_or_error(session, caller.session_client.session(session, no_wait).await?)
 }
 
 pub(super) async fn whole_subject(
@@ -197,6 +201,7 @@ pub(super) async fn whole_subject(
 
     let sessions = &caller.session_client;
     let Some((stored, origin)) = sessions.stored_subject(request.session) else {
+        // The subject was short enough for the Raft log, so the view has all of it.
         return Ok(view.row.subject);
     };
 
@@ -204,7 +209,7 @@ pub(super) async fn whole_subject(
 }
 
 pub(crate) async fn wait_for(caller: &Caller, request: WaitForSession) -> ApiResult<SessionView> {
-    let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(60_000), MAX_WAIT)?;
+    let wait = wait_time("wait_ms", request.wait_ms.unwrap_or(DEFAULT_WAIT_MS), MAX_WAIT)?;
     view_or_error(request.session, caller.session_client.session(request.session, wait).await?)
 }
 
@@ -215,7 +220,9 @@ pub(super) async fn list(control: &Control, _: ListSessions) -> ApiResult<Vec<Se
 
 pub(super) async fn cancel(control: &Control, request: CancelSession) -> ApiResult<()> {
     let CancelSession { session, reason } = request;
-    control.caller.session_client.propose(SessionCommand::Cancel { session, reason }, None).await?;
+    let command = SessionCommand::Cancel { session, reason };
+    let idempotency_key = None;
+    control.caller.session_client.propose(command, idempotency_key).await?;
     Ok(())
 }
 
@@ -231,7 +238,8 @@ pub(super) async fn answer(caller: &Caller, request: AnswerInSession) -> ApiResu
 
     let command =
         SessionCommand::Answer { session, round, agent, epoch, response: answer.to_string() };
-    caller.session_client.propose(command, None).await?;
+    let idempotency_key = None;
+    caller.session_client.propose(command, idempotency_key).await?;
     Ok(())
 }
 
@@ -239,7 +247,8 @@ pub(super) async fn assess(control: &Control, request: AssessParticipant) -> Api
     let AssessParticipant { session, agent, accuracy, efficiency } = request;
     let feedback = SessionFeedback { accuracy, efficiency };
     let command = SessionCommand::Assess { session, agent, feedback };
-    control.caller.session_client.propose(command, None).await?;
+    let idempotency_key = None;
+    control.caller.session_client.propose(command, idempotency_key).await?;
     Ok(())
 }
 
@@ -261,6 +270,7 @@ async fn build_plan(caller: &Caller, request: StartSession) -> ApiResult<Session
     let participants =
         find_participants(caller, request.participants, request.capabilities).await?;
 
+    // Only models and people have a `kind`. All other participants are agents, which must exist.
     let agents: Vec<Name> = participants
         .iter()
         .filter(|participant| participant.kind.is_none())
@@ -274,6 +284,8 @@ async fn build_plan(caller: &Caller, request: StartSession) -> ApiResult<Session
     let mut options = request.options;
     add_default_prices(caller, &request.protocol, agents, &mut options).await?;
 
+    // The plan starts without participants. An agent is added with its running instance, if any. A
+    // model or a person has no instance, and is recorded in `plan.kinds` as well.
     let mut plan = SessionPlan::new(&request.protocol, Vec::new());
     for NamedParticipant { name, kind } in participants {
         if let Some(kind) = kind {
@@ -318,7 +330,8 @@ async fn add_default_prices(
     let prices = caller.session_client.token_prices(agents).await?;
     let price_option = BTreeMap::from([("prices".to_owned(), prices)]);
 
-    // Invalid prices fail the session only if it has a budget; otherwise they are left out.
+    // The prices in the metadata may be invalid. A session with a budget needs them, so we pass
+    // them on regardless and let the session be rejected. Any other session can do without them.
     let has_budget = options.contains_key("credits");
     if has_budget || SessionOptions::new(description.options, &price_option).is_ok() {
         options.extend(price_option);
@@ -335,7 +348,8 @@ async fn find_participants(
     match (texts, capabilities) {
         (Some(texts), None) => {
             let mut members = Vec::new();
-            // Reading the members takes a step of the event loop, which sessions of agents avoid.
+            // The members are only needed to resolve `person:COMPUTER`. Reading them means waiting
+            // for the node's event loop, so skip that if no person takes part.
             if texts.iter().any(|text| text.starts_with(participants::PERSON)) {
                 let views = caller.view_now().await?;
                 let workers = views.nodes.iter().filter(|node| node.role >= Role::Worker);
@@ -377,7 +391,8 @@ fn set_timeouts(plan: &mut SessionPlan, answer_ms: Option<u64>, session_ms: Opti
         answer_ms.unwrap_or_else(|| plan.answer_timeout_ms.min(plan.timeout_ms));
 }
 
-/// Sets the subject, and stores a text that is too long for the Raft log.
+/// Sets the plan's subject from `text` or from the upload `stored`. A subject that is too long for
+/// the Raft log goes into the blob store instead.
 async fn set_subject(
     caller: &Caller,
     plan: &mut SessionPlan,
@@ -394,6 +409,7 @@ async fn set_subject(
     };
 
     let Some(first_line) = text.lines().find(|line| !line.trim().is_empty()) else {
+        // The subject is blank. Agents can work without one, but models and people can't.
         let has_only_agents = plan.kinds.is_empty();
         if has_only_agents {
             return Ok(());

@@ -1,8 +1,10 @@
 //! Commands that read, compare and edit the compose text of a stack.
 //!
-//! Covey keeps the compose files from which each version of a stack was made. A *draft* is a text
-//! that a person has pasted or edited; it is planned and applied like any other import. No command
-//! returns the hidden value of a variable.
+//! Covey keeps a copy of the compose files and variables from which each version of a stack was
+//! made. This copy is the stack's *compose text*; it can differ from the original files on disk.
+//!
+//! A *draft* is a compose text that a person has pasted or edited. It is planned and applied like
+//! any other import. No command returns the value of a secret variable.
 
 use covey_import::{FileDiff, StackFile, StackVariable};
 use covey_types::{Name, NodeId, agent::difference::FieldChange};
@@ -21,14 +23,14 @@ pub use crate::operations::apply::stack_text::{DraftBase, StackDraft};
 #[ts(optional_fields)]
 pub struct GetStackText {
     pub name: Name,
-    /// Number of a kept version; default: the one in effect.
+    /// Number of a version in the stack's history; default: the version in effect.
     pub version: Option<u32>,
 }
 
 /// Compose text of a stack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct StackText {
-    /// Id of this text, which an edit names as its base.
+    /// Id of this text. An edit sends it back, to show which text it is based on.
     pub revision: String,
     /// Compose files, in the order in which they were given.
     pub files: Vec<StackFile>,
@@ -54,7 +56,7 @@ pub struct CompareStackVersions {
     pub to: Option<u32>,
 }
 
-/// Lists the changes from the files of a stack on this computer to its compose text.
+/// Compares a stack's original files on this computer's disk with its compose text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct CompareStackFile {
@@ -79,7 +81,7 @@ pub struct PlanStack {
     pub draft: StackDraft,
 }
 
-/// Starts or updates a stack from a pasted or edited text, also if the client disconnects.
+/// Starts or updates a stack from a draft. Continues even if the client disconnects.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -93,6 +95,7 @@ pub struct ApplyStack {
 }
 
 pub(super) async fn text(control: &Control, request: GetStackText) -> ApiResult<StackText> {
+    // `sources` is the compose text itself, and `document` records its revision and its origin.
     let StoredStack { spec, document, sources } =
         StoredStack::read(&control.node, &request.name, request.version).await?;
     let outside_changes = match request.version {
@@ -139,7 +142,9 @@ pub(super) async fn plan(control: &Control, request: PlanStack) -> ApiResult<Imp
 
     preview.plan = preview.plan.map(|plan| plan.without_secrets());
     if is_edit && let Some(plan) = &mut preview.plan {
-        let stored = StoredStack::read(&control.node, &name, None).await?;
+        // For an edit, show only what the version in effect doesn't have already.
+        let version_in_effect = None;
+        let stored = StoredStack::read(&control.node, &name, version_in_effect).await?;
         plan.omit_known(&stored.spec, &stored.sources);
     }
 
@@ -153,7 +158,8 @@ pub(super) async fn apply(control: &Control, request: ApplyStack) -> ApiResult<V
         .await?
         .map_err(|error| ErrorCode::BadSpec { reason: error.message })?;
 
-    // Create the folder of a pasted text now: if a bind mount created it, it would belong to root.
+    // A pasted text may have no project folder yet. Create it now, because otherwise the container
+    // engine would create it for a bind mount, and it would then belong to root.
     if is_pasted && let Some(sources) = plan.agents.iter().find_map(|agent| agent.sources.as_ref())
     {
         let path = sources.folder.clone();

@@ -32,8 +32,8 @@ use crate::NodeHandle;
 
 /// Subscription of one reader to one topic: a snapshot, then patches, each computed on request.
 ///
-/// A slow reader receives all missed changes in one patch, so a subscription costs the memory of
-/// the last sent view only.
+/// Frames are never queued. The subscription remembers only the view that it sent last, so a slow
+/// reader uses no extra memory, and receives all missed changes in one patch.
 #[derive(Debug)]
 pub struct Subscription {
     node: NodeHandle,
@@ -73,7 +73,7 @@ enum Wakeup {
     Closed,
 }
 
-/// Feed of the changes of names, in order.
+/// Feed of the changes in the name registry, in order.
 #[derive(Debug)]
 struct NameFeed {
     frames: FrameWriter,
@@ -151,7 +151,8 @@ impl TopicFeed {
         match self {
             Self::Table(feed) => {
                 if feed.is_new() {
-                    // Without subscribers, the published views may be stale.
+                    // The published views may be stale while nobody is subscribed. `view_now`
+                    // refreshes them, so that the first snapshot is current.
                     node.view_now().await.ok()?;
                 }
                 feed.next().await
@@ -172,7 +173,8 @@ impl NameFeed {
         };
 
         loop {
-            // This precedes the read, so that a change during the read ends the wait below.
+            // Reset the signal before the read, so that a change during the read ends the wait
+            // below.
             self.head_receiver.mark_unchanged();
             let prefix = self.prefix.clone();
             let (changes, next_cursor) = node
@@ -201,8 +203,8 @@ impl NameFeed {
     }
 }
 
-/// Returns the rows of name changes. If the changes include a gap, the rows are marked as a
-/// snapshot.
+/// Converts changes of names to rows. A gap means that the subscriber has missed some changes, so
+/// the rows are then sent as a snapshot, which replaces the subscriber's earlier rows.
 pub(super) fn name_rows(changes: &[ChangeView]) -> RowChanges {
     let has_gap = changes.iter().any(|change| matches!(change.change, ChangeKind::Gap { .. }));
     RowChanges {
@@ -217,6 +219,8 @@ impl SettingsFeed {
         loop {
             let head = *self.versions.borrow_and_update();
             let is_snapshot = self.cursor.is_none();
+            // Continue after the last sent version. The first frame starts where the subscriber
+            // asked, or else at the newest version.
             let cursor = self.cursor.or(self.after).unwrap_or(head);
 
             let new_versions = node.settings().versions(cursor);
@@ -265,7 +269,7 @@ impl FrameWriter {
     async fn wait(&mut self, head: &mut watch::Receiver<u64>) -> Wakeup {
         match timeout_at(self.keep_alive_at, head.changed()).await {
             Ok(Ok(())) => Wakeup::Changed,
-            Ok(Err(_)) => Wakeup::Closed,
+            Ok(Err(_sender_dropped)) => Wakeup::Closed,
             Err(Elapsed { .. }) => Wakeup::KeepAlive(self.frame(RowChanges::default())),
         }
     }

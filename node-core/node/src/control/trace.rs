@@ -10,7 +10,7 @@ use covey_types::{NodeId, ids::TraceId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ListTraces, event::causal, metrics::query_present};
+use super::{ApiResult, Control, ListTraces, event::causal, metrics::query_live_members};
 use crate::{
     observe::traces::{SpansQuery, TraceResponse, TraceSpan, TraceSummary, TracesQuery},
     rpc::PeerQuery,
@@ -71,14 +71,15 @@ pub(super) async fn get(control: &Control, request: GetTrace) -> ApiResult<Trace
     Ok(TraceView { spans: causal(spans, |span| (span.id, span.parent)), silent })
 }
 
-/// Queries all members that are up. Returns their traces or spans, and the silent nodes.
+/// Queries all members that are up. Returns their traces or spans, and the members that did not
+/// reply.
 async fn collect<T>(
     control: &Control,
     query: &impl PeerQuery<Response = TraceResponse<T>>,
 ) -> ApiResult<(Vec<T>, Vec<NodeId>)> {
     let mut items = Vec::new();
     let mut silent = Vec::new();
-    for (node, response) in query_present(control, query).await? {
+    for (node, response) in query_live_members(control, query).await? {
         match response {
             Some(response) => items.extend(response.items),
             None => silent.push(node),

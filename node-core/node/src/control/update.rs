@@ -32,11 +32,12 @@ requests_with! {
         /// Name of the agent, or of one of its replicas.
         pub name: Name,
     }
-    /// Lists the kept versions of an agent's specification, the latest first.
+/// Lists the retained versions of an agent's specification, the latest first.
     GetAgentHistory
 }
 
-/// Updates an agent to a specification, and keeps its pin. A stopped agent stays stopped.
+/// Gives an agent a new specification. An agent that is pinned to a node stays pinned, and a
+/// stopped agent stays stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct UpdateAgent {
@@ -45,7 +46,7 @@ pub struct UpdateAgent {
 }
 
 /// Updates an agent to an earlier specification, which becomes its latest version. By default, the
-/// data of the agent stays as it is, unless the update to the present version has not ended.
+/// agent's data stays as it is, unless the latest update is still in progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -53,7 +54,8 @@ pub struct RollBackAgent {
     pub name: Name,
     /// Number of the version; default: the one that was in effect before the latest.
     pub version: Option<u32>,
-    /// `true` to restore the data that this version left. Later changes are kept as a conflict.
+    /// `true` also restores the data as that version left it. The newer data is not deleted, but is
+    /// kept as a conflicting snapshot.
     pub with_data: Option<bool>,
 }
 
@@ -76,6 +78,7 @@ pub(super) async fn update(control: &Control, request: UpdateAgent) -> ApiResult
     let before = spec_in_effect(control, &name).await?;
 
     check_mounts(control, &spec).await?;
+    // Uploaded program files must be safely on disk before a specification refers to them.
     control.node.parts.content.sync_program(&spec).await?;
     control.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
 
@@ -111,19 +114,22 @@ pub(super) async fn roll_back(
     let mut spec = Arc::unwrap_or_clone(stored_spec);
 
     if let Runtime::Project(project) = &mut spec.runtime {
-        // The rollback keeps the present choice of how the images are updated.
+        // A rollback should not change the policy for image updates. Clear the old version's
+        // policy, so that `inherit_images` fills in the current one.
         project.updates = None;
         spec.runtime.inherit_images(&spec_in_effect(control, &name).await?.runtime);
         fetch_images(control, &spec, number).await?;
     }
 
+    // The old compose text may give some secrets other values, which have to be restored too. With
+    // neither secrets nor data to restore, the rollback is an ordinary update.
     let secrets = stack_text::secrets_for_rollback(&control.node, &spec).await?;
     if !with_data && secrets.is_empty() {
         return update(control, UpdateAgent { spec }).await;
     }
 
-    let present = spec_in_effect(control, &name).await?;
-    let changes = difference::between(&present, &spec);
+    let current = spec_in_effect(control, &name).await?;
+    let changes = difference::between(&current, &spec);
     check_mounts(control, &spec).await?;
 
     if with_data {
@@ -141,10 +147,10 @@ pub(super) async fn roll_back(
 ///
 /// In two cases, the user has to name the version explicitly, and this function fails:
 ///
-/// - The previous version comes from a third user. After the rollback, its program would count as
-///   a program of this node's user.
-/// - The rollback is `with_data`, and the last update has failed. That update is undone already, so
-///   the rollback would only take the latest data away from the version in effect.
+/// - The previous version was written neither by this node's user nor by the author of the latest
+///   version. A rollback would run that third user's program as if this node's user had written it.
+/// - The rollback is `with_data`, and the last update has failed. The agent is then already back on
+///   the previous version, so the only effect would be to replace its data with older data.
 async fn previous_version(control: &Control, name: &Name, with_data: bool) -> ApiResult<u32> {
     let versions = history(control, GetAgentHistory { name: name.clone() }).await?;
     let Some((latest, previous)) = SpecVersionView::latest_and_previous(&versions) else {
@@ -168,13 +174,13 @@ async fn previous_version(control: &Control, name: &Name, with_data: bool) -> Ap
     Ok(previous.number)
 }
 
-/// Fetches the images of the version `number` while the present version still runs, so that a
+/// Fetches the images of the version `number` while the current version still runs, so that a
 /// rollback changes nothing if these images are no longer available.
 async fn fetch_images(control: &Control, spec: &AgentSpec, number: u32) -> ApiResult<()> {
-    let present = spec_in_effect(control, &spec.name).await?;
-    let images_differ = present.runtime.images() != spec.runtime.images();
+    let current = spec_in_effect(control, &spec.name).await?;
+    let images_differ = current.runtime.images() != spec.runtime.images();
     let is_running =
-        control.node.read(move |node| node.running_instance(&present).is_some()).await?;
+        control.node.read(move |node| node.running_instance(&current).is_some()).await?;
 
     if images_differ && is_running {
         ask_about_images(control, &spec.name, ImageAction::Fetch(number)).await?;
@@ -199,7 +205,7 @@ pub(super) async fn spec_in_effect(control: &Control, name: &Name) -> ApiResult<
     spec.ok_or_else(|| ErrorCode::UnknownAgent { name: name.clone() }.into())
 }
 
-/// Returns the error for an `action` that lacks something that it `needs`.
+/// Returns an error of the form "`action` needs …", such as "a rollback needs an earlier version".
 pub(super) fn needs(action: &'static str, needs: &'static str) -> ApiError {
     SpecError::Needs { field: action, needs }.into()
 }

@@ -53,9 +53,9 @@ pub(super) struct DeferredChanges {
 impl DeferredChanges {
     /// Number of groups of hidden rows; each turn sends one group.
     const GROUPS: u64 = 4;
-    /// Minimum time between turns. After this time, the next frame also carries a turn.
+    /// Minimum time between turns. Once it has passed, the next turn is added to the next frame.
     const MIN_TURN_INTERVAL: Duration = Duration::from_millis(800);
-    /// Maximum time between turns. After this time, a turn gets a frame of its own.
+    /// Maximum time between turns. If no frame was sent by then, one is sent just for the turn.
     const MAX_TURN_INTERVAL: Duration = Duration::from_millis(1_250);
 
     pub(super) fn new() -> Self {
@@ -75,9 +75,10 @@ impl DeferredChanges {
         }
 
         tokio::select! {
-            _ = self.rows.changed() => {}
-            () = tokio::time::sleep_until(self.last_turn_at + Self::MAX_TURN_INTERVAL) => {}
-        }
+        // The subscriber has scrolled, so a row with deferred changes may now be visible.
+                    _ = self.rows.changed() => {}
+                    () = tokio::time::sleep_until(self.last_turn_at + Self::MAX_TURN_INTERVAL) => {}
+                }
     }
 
     /// Returns the changes to send now: `changes` without deferred fields, plus deferred fields
@@ -105,7 +106,8 @@ impl DeferredChanges {
             }
         }
 
-        // All numeric changes are deferred at first. Those of visible rows are due at once.
+        // Put all numeric changes among the deferred ones. `take_due` takes those of visible rows
+        // right back out.
         for row in numbers {
             let Some(id) = id_of(&row).map(str::to_owned) else { continue };
             let Value::Object(fields) = row else { continue };

@@ -67,13 +67,14 @@ pub struct WorkflowStarted {
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct WorkflowStep {
-    /// Command on the least busy computer: a line for `sh`, or a program and its arguments, or a
-    /// specification whose `command` has one of these two forms.
+    /// Command to run on the least busy computer. It is either a line for `sh`, or a list of a
+    /// program and its arguments, or a full job specification whose `command` has one of these two
+    /// forms.
     #[ts(optional, type = "string | Array<string> | Partial<JobSpec>")]
     pub run: Option<Value>,
-    /// Task for an agent, without key and payment.
+    /// Task for an agent, without an idempotency key or a payment.
     pub task: Option<NewTaskRequest>,
-    /// Steps that end before this one begins, besides those that its texts name.
+    /// Steps that must end before this one begins. Steps whose values it uses need not be listed.
     #[serde(default)]
     #[ts(optional, type = "Array<string>")]
     pub needs: BTreeSet<String>,
@@ -122,7 +123,8 @@ pub struct CancelWorkflow {
 
 /// Longest wait for a workflow.
 const MAX_WAIT: Duration = Duration::from_mins(10);
-/// Maximum size of a workflow file in bytes: sixteen times the limit of the steps, for comments.
+/// Maximum size of a workflow file in bytes. It is far above the 64 KiB limit of the steps, to
+/// leave room for comments.
 const MAX_FILE_LEN: u64 = 1 << 20;
 
 impl StartWorkflow {
@@ -137,6 +139,7 @@ impl StartWorkflow {
         }
 
         let text = fs::read_to_string(file).map_err(|error| error.to_string())?;
+        // The callback expands no variables: `${…}` is filled in later, when the step runs.
         let value = Yaml::read(&text, |text| Ok(text.to_owned()))?;
         serde_json::from_value(value.to_json()).map_err(|error| error.to_string())
     }
@@ -149,7 +152,7 @@ pub(super) async fn start_file(
     let file = local_folder(&request.path)?;
 
     let reading = spawn_blocking(move || {
-        // A device or a pipe might never end.
+        // Accept only a regular file, because reading a device or a pipe might never end.
         if !file.is_file() {
             return Err("there is no such file".to_owned());
         }
@@ -168,6 +171,8 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
     let StartWorkflow { name, steps, key: raw_key } = request;
     let key = key(raw_key)?;
     caller.check_submitter().await?;
+
+    // A job may start a workflow. The level says how deeply the workflow's jobs are nested then.
     let level = caller.task_client.job_level(caller.job().map(|job| job.id))?;
 
     let names: BTreeSet<String> = steps.keys().cloned().collect();
@@ -180,8 +185,8 @@ pub(super) async fn start(caller: &Caller, request: StartWorkflow) -> ApiResult<
 
     let start = WorkflowCommand::Start { name, plan: Box::new(WorkflowPlan { steps: plans }) };
     match caller.task_client.change_workflow(start, key).await {
-        // The caller's role was checked already, and suffices for a workflow without commands. The
-        // leader therefore refused the commands, which need an operator.
+        // This node's role was checked before, and is enough for a workflow of tasks. So if the
+        // leader refuses, it is because of the `run` steps, which need an operator.
         Err(ProposeError::Forbidden) => {
             Err(ErrorCode::Forbidden { required_role: Role::Operator }.into())
         }
@@ -217,11 +222,11 @@ fn step_plan(
     let step: WorkflowStep = serde_json::from_value(step).map_err(|error| error.to_string())?;
     let WorkflowStep { run, task, needs, condition, each, retries, undo } = step;
 
-    // Texts may refer to the values of any step, and to the current element of `each`.
-    let has_value = |name: &str| names.contains(name) || (name == ITEM && each.is_some());
-    let task = new_task(caller, level, &has_value, StepWork { run, task })?;
+    // `${NAME…}` is a workflow reference if `NAME` is a step, or is `item` in a step with `each`.
+    let is_reference = |name: &str| names.contains(name) || (name == ITEM && each.is_some());
+    let task = new_task(caller, level, &is_reference, StepWork { run, task })?;
     let undo = match undo {
-        Some(work) => Some(new_task(caller, level, &has_value, work)?),
+        Some(work) => Some(new_task(caller, level, &is_reference, work)?),
         None => None,
     };
     let condition = match condition {
@@ -236,17 +241,17 @@ fn step_plan(
 fn new_task(
     caller: &Caller,
     level: usize,
-    has_value: &impl Fn(&str) -> bool,
+    is_reference: &impl Fn(&str) -> bool,
     work: StepWork,
 ) -> Result<NewTask, String> {
     match (work.run, work.task) {
-        // An agent must not run commands: they would run with the rights of its owner, and the
-        // agent may have fewer, for example in a container.
+        // An agent must not run commands. They would run with its owner's rights, so an agent in a
+        // container, for example, could use them to escape from it.
         (Some(_), None) if caller.agent().is_some() => {
             Err("workflows of agents have tasks, and no commands".to_owned())
         }
         (Some(run), None) => {
-            let requested = job_spec(run, has_value)?;
+            let requested = job_spec(run, is_reference)?;
             let spec = caller.restrict_job(requested).map_err(|error| reason_of(&error))?;
 
             let task =
@@ -254,7 +259,10 @@ fn new_task(
                     .map_err(|error| error.to_string())?;
             Ok(NewTask { attempts: NewTask::ATTEMPTS, ..task })
         }
-        (None, Some(task)) => task.into_task(None, caller).map_err(|error| reason_of(&error)),
+        (None, Some(task)) => {
+            let session = None;
+            task.into_task(session, caller).map_err(|error| reason_of(&error))
+        }
         (Some(_), Some(_)) | (None, None) => Err("expected `run` or `task`".to_owned()),
     }
 }
@@ -266,7 +274,7 @@ fn reason_of(error: &ApiError) -> String {
 
 /// Returns the job specification of a command. In a shell line, references to the values of other
 /// steps are replaced by environment variables.
-fn job_spec(run: Value, has_value: &impl Fn(&str) -> bool) -> Result<JobSpec, String> {
+fn job_spec(run: Value, is_reference: &impl Fn(&str) -> bool) -> Result<JobSpec, String> {
     // Expand the short forms of `run` to a specification whose command is a list of words.
     let mut fields = match run {
         Value::Object(fields) => fields,
@@ -277,17 +285,25 @@ fn job_spec(run: Value, has_value: &impl Fn(&str) -> bool) -> Result<JobSpec, St
         fields.insert("command".to_owned(), command);
     }
 
-    // Values reach a shell through variables, so that the shell does not execute them.
+    // If another step's output were pasted into a shell line, the shell could execute parts of it.
+    // So each reference becomes an environment variable that carries the value.
     if let Some(line) = fields.get_mut("command").and_then(line_for_shell) {
-        let (new_line, variables) = shell_line(line, has_value);
+        let (new_line, variables) = shell_line(line, is_reference);
         *line = new_line;
         if let Value::Object(env) = fields.entry("env").or_insert_with(|| json!({})) {
             env.extend(variables.into_iter().map(|(name, value)| (name, value.into())));
         }
     }
 
-    let mut spec = Value::Object(fields);
-    stringify_scalars(&mut spec);
+    // Apart from three numeric fields, a job specification expects strings.
+    for (name, value) in &mut fields {
+        let is_number = matches!(name.as_str(), "timeout_ms" | "memory_mib" | "cpu_percent");
+        if !is_number {
+            stringify_scalars(value);
+        }
+    }
+
+    let spec = Value::Object(fields);
     let spec: JobSpec = serde_json::from_value(spec).map_err(|error| error.to_string())?;
     if spec.command.first().is_none_or(String::is_empty) {
         return Err("`run` has no program".to_owned());
@@ -320,8 +336,7 @@ fn has_command_option(word: &str) -> bool {
     word.starts_with('-') && !word.starts_with("--") && word.contains('c')
 }
 
-/// Converts numbers and booleans to strings, recursively. A job specification has only strings, but
-/// YAML parses `PORT: 8080` as a number.
+/// Converts numbers and booleans to strings, recursively: YAML parses `PORT: 8080` as a number.
 fn stringify_scalars(value: &mut Value) {
     match value {
         Value::Number(_) | Value::Bool(_) => *value = Value::String(value.to_string()),
@@ -351,9 +366,21 @@ mod tests {
     }
 
     #[test]
+    fn limits_of_a_command_stay_numbers() {
+        let run = json!({ "command": "make", "timeout_ms": 1, "memory_mib": 2, "cpu_percent": 3 });
+
+        let spec = job_spec(run, &|_: &str| false).unwrap();
+
+        assert_eq!(
+            (spec.timeout_ms, spec.memory_mib, spec.cpu_percent),
+            (Some(1), Some(2), Some(3))
+        );
+    }
+
+    #[test]
     fn run_accepts_a_shell_line_an_argument_list_or_a_specification() {
-        let has_value = |name: &str| name == "build";
-        let command = |run: Value| job_spec(run, &has_value).map(|spec| spec.command);
+        let is_reference = |name: &str| name == "build";
+        let command = |run: Value| job_spec(run, &is_reference).map(|spec| spec.command);
         let words = |words: &[&str]| -> Result<Vec<String>, String> {
             Ok(words.iter().map(|word| (*word).to_owned()).collect())
         };
@@ -361,11 +388,12 @@ mod tests {
         assert_eq!(command(json!("make all")), words(&["sh", "-c", "make all"]));
         assert_eq!(command(json!(["sleep", 1])), words(&["sleep", "1"]));
         let run = json!({ "command": "echo ${build.stdout}", "env": { "PORT": 8080 } });
-        let spec = job_spec(run, &has_value).unwrap();
+        let spec = job_spec(run, &is_reference).unwrap();
         assert_eq!(spec.command[2], "echo ${COVEY_VALUE_1}");
         assert_eq!(spec.env["COVEY_VALUE_1"], "${build.stdout}");
         assert_eq!(spec.env["PORT"], "8080");
-        let spec = job_spec(json!(["/bin/bash", "-ec", "rm ${build.stdout}"]), &has_value).unwrap();
+        let spec =
+            job_spec(json!(["/bin/bash", "-ec", "rm ${build.stdout}"]), &is_reference).unwrap();
         assert_eq!(spec.command[2], "rm ${COVEY_VALUE_1}", "the shell executes no value");
         assert!(command(json!([])).is_err());
         assert!(command(json!({ "comand": "make" })).unwrap_err().contains("`comand`"));

@@ -1,9 +1,9 @@
 //! Brings the Raft clock of a returning member up to date.
 //!
 //! The Raft clock is the monotonic time of the leader, and members learn it only from log entries.
-//! A member that was off or cut off misses the time since the last entry, so it would show too much
-//! time left, and would act late on deadlines. While a deadline is pending, a node that gains a
-//! live peer therefore writes an entry without effect.
+//! If a member was switched off and no entry has been written since, its Raft clock is behind. It
+//! would show too much time left, and would act late on deadlines. So whenever a peer comes online
+//! while a deadline is pending, we write a no-op entry, which tells everyone the leader's time.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -18,7 +18,8 @@ use crate::base::{Base, stewardship::Stewardship};
 
 /// Pause before an attempt is repeated, for example for lack of a majority.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
-/// Command that is always refused, so that its entry only carries the clock of the leader.
+/// Expires a question that doesn't exist. The state machine refuses that, but the log entry is
+/// written all the same, and carries the leader's time.
 const NO_OP: QuestionCommand = QuestionCommand::Expire { question: u64::MAX };
 
 /// Starts the task.
@@ -32,7 +33,8 @@ async fn follow(mut stewardship: Stewardship) {
     let mut is_due = false;
     loop {
         let peers = stewardship.live_peers();
-        if !peers.is_subset(&known_peers) {
+        let has_new_peer = !peers.is_subset(&known_peers);
+        if has_new_peer {
             is_due = true;
         }
         known_peers = peers;
@@ -51,20 +53,25 @@ async fn follow(mut stewardship: Stewardship) {
 /// Writes an entry if a deadline is pending. Returns `false` if the attempt must be repeated.
 async fn synchronize(stewardship: &Stewardship) -> bool {
     let Some(group) = stewardship.group() else { return false };
-    let Ok((is_needed, _)) = group.read_linearizable(PROPOSE_TIMEOUT, has_deadline).await else {
+    let Ok((is_needed, _revision)) = group.read_linearizable(PROPOSE_TIMEOUT, has_deadline).await
+    else {
         return false;
     };
     if !is_needed {
         return true;
     }
 
-    // An observer may not propose, and relies on the members that see it return.
-    let outcome = stewardship.propose(NO_OP, None).await;
+    let idempotency_key = None;
+    let outcome = stewardship.propose(NO_OP, idempotency_key).await;
+
+    // `Refused` is the expected outcome. `Forbidden` means that this node is an observer, which may
+    // not propose. Retrying won't help then, but the members that see it return write the entry.
     matches!(outcome, Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden))
 }
 
 /// Returns `true` if anything in `state` waits for a time on the Raft clock.
 fn has_deadline(state: &ClusterState) -> bool {
+    // At time 0, every deadline of the market still lies ahead, so `next` is set if there is any.
     state.market_state().due(0).next.is_some()
         || state.questions().iter_open().next().is_some()
         || state.sessions().iter_running().next().is_some()

@@ -1,8 +1,8 @@
 //! Steward of questions to people: proposes the end of each question after its deadline.
 //!
 //! The replicated state machine, `covey_cluster_logic::questions`, changes only through log
-//! entries, so a question does not expire by itself. This task runs on every node, but acts only on
-//! the *steward*: the one live member that hashing selects for all questions.
+//! entries, so a question does not expire by itself. This task runs on every node, but acts only if
+//! its node is the *steward*: the one live member that hashing selects for all questions.
 
 use std::time::Duration;
 
@@ -55,7 +55,9 @@ async fn expire_due_questions(stewardship: &Stewardship) -> Duration {
         if deadline <= clock {
             // Check again soon, in case the proposal fails.
             pause = pause.min(RETRY_INTERVAL);
-            proposals.push(stewardship.propose(QuestionCommand::Expire { question }, None));
+            let idempotency_key = None;
+            proposals
+                .push(stewardship.propose(QuestionCommand::Expire { question }, idempotency_key));
         } else {
             pause = pause.min(Duration::from_nanos(deadline - clock));
         }

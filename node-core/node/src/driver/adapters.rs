@@ -32,7 +32,7 @@ use crate::{
     },
 };
 
-/// Receiver of the frames and tunnels of members.
+/// Passes the frames and tunnels that arrive from other members to the component that handles them.
 #[derive(Debug)]
 pub(crate) struct FabricSink {
     rpc: NodeRpc,
@@ -101,9 +101,11 @@ impl TokenSource for ConsensusHandle {
         timeout: Duration,
     ) -> BoxFuture<'_, Option<TokenGrant>> {
         Box::pin(async move {
-            match self.group()?.propose(request, None, timeout).await {
+            let idempotency_key = None;
+            match self.group()?.propose(request, idempotency_key, timeout).await {
                 Ok(ApplyResponse::Quota(grant)) => Some(grant),
-                // The Raft group is reachable, but tracks too many rate limits.
+                // The Raft group refuses because it tracks too many rate limits. `None` would mean
+                // that it is unreachable, so grant zero tokens instead.
                 Err(ProposeError::Refused(ApplyError::Quota(_))) => {
                     Some(TokenGrant { count: 0, next: timeout })
                 }
@@ -115,7 +117,8 @@ impl TokenSource for ConsensusHandle {
     fn quota_state(&self, key: &str, quota: &Quota) -> Option<QuotaState> {
         let group = self.group()?;
         let clock = group.raft_clock();
-        let (quota_state, _) = group.read_local(|state| state.quotas().state(key, quota, clock));
+        let (quota_state, _revision) =
+            group.read_local(|state| state.quotas().state(key, quota, clock));
         Some(quota_state)
     }
 }
@@ -124,20 +127,20 @@ impl FrameTransport for Net {
     fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason> {
         self.send_frame(to, frame).map_err(|error| match error {
             SendError::NotConnected => UnsentReason::NotConnected,
-            // Bodies are limited far below the maximum frame length, so no frame is too long.
+            // `TooLong` can't happen, because message bodies are limited to far less than a frame.
             SendError::Busy | SendError::TooLong(_) => UnsentReason::Busy,
         })
     }
 }
 
-/// Converts the address book of the networks for the store.
+/// Converts the known addresses of peers to the form in which the database stores them.
 pub(super) fn to_store(
     book: Vec<covey_net::PeerAddresses>,
 ) -> Vec<covey_database::StoredAddresses> {
     book.into_iter().map(|peer| (peer.node, peer.lobby, peer.fabric)).collect()
 }
 
-/// Converts the stored address book for the networks.
+/// Converts the stored addresses of peers back to the form that `covey_net` uses.
 pub(crate) fn from_store(
     book: &[covey_database::StoredAddresses],
 ) -> Vec<covey_net::PeerAddresses> {

@@ -2,7 +2,8 @@
 //!
 //! The node's state machine does no I/O. It queues *effects*, such as "send this message" or "start
 //! this agent", and the event loop hands each to the component that performs it. Slow work runs in
-//! a task, whose result returns as an input with the *ticket* of its effect.
+//! a task. Its result comes back as an input that carries the effect's *ticket*, a number by which
+//! the state machine matches the two.
 
 use std::{io, sync::Arc};
 
@@ -22,9 +23,9 @@ use crate::former_cluster::{Archive, ArchivedGroup};
 impl Driver {
     /// Executes all pending effects in order, and the replies after the others.
     ///
-    /// The replies come last because a step can queue its reply before the routes that it has
-    /// changed. A requester could otherwise look up a name that it has just registered, and not
-    /// find it.
+    /// The replies come last because the state machine may queue a command's reply before the route
+    /// changes that the command caused. A client could otherwise register a name, get the reply,
+    /// look the name up, and not find it.
     pub(super) async fn execute_effects(&mut self) {
         let mut replies = Vec::new();
         while let Some(effect) = self.node.poll_effect() {
@@ -103,7 +104,8 @@ impl Driver {
             }
             Effect::ResumeAgent { name, epoch } => self.parts.host.resume_agent(&name, epoch),
             Effect::Data { name, operation } => {
-                // The set keeps finished tasks until they are joined.
+                // A `JoinSet` keeps finished tasks until they are joined, so clear them out to stop
+                // it growing.
                 while self.data_tasks.try_join_next().is_some() {}
 
                 let host = self.parts.host.clone();
@@ -153,12 +155,15 @@ impl Driver {
         });
     }
 
-    /// Archives the state that the node leaves behind in its former cluster, unless empty. The Raft
-    /// store of that cluster stays on disk, so a failed write does not stop the node.
+    /// Saves what this node knew about the cluster that it is leaving, if there is anything to
+    /// save.
+    ///
+    /// A failed write is only logged, because that cluster's Raft store stays on disk anyway.
     async fn archive(&self, state: ExportedState) {
         let group = match self.parts.consensus.group() {
             Some(group) if group.cluster() == state.cluster => {
-                let (archived, _) = group.read_local(|replicated| ArchivedGroup::from(replicated));
+                let (archived, _revision) =
+                    group.read_local(|replicated| ArchivedGroup::from(replicated));
                 Some(archived)
             }
             _ => None,
@@ -188,8 +193,10 @@ impl Driver {
         }
     }
 
-    /// Passes the state to an instance, which then accepts calls. If the agent is moving here, its
-    /// stored responses are fetched first, so that it does not handle a repeated call twice.
+    /// Passes the saved state to an agent instance, which then starts to accept calls.
+    ///
+    /// If the agent is moving here, we first fetch the responses that its old node remembers by
+    /// idempotency key. Otherwise a call that is retried after the move would be handled twice.
     fn restore_agent(&self, name: Name, epoch: Epoch, state: Option<AgentState>) {
         let Some(source) = self.node.hand_off_source(&name, epoch) else {
             return self.parts.host.restore_agent(&name, epoch, state);
@@ -229,6 +236,7 @@ impl Driver {
                 tracing::warn!(%error, "a setting was refused");
             }
         } else if let Some(reply) = self.replies.remove(&ticket) {
+            // Refresh the views before replying, so that they already show what the command did.
             self.views.refresh(&self.node);
             // The requester may have given up.
             let _ = reply.send(result);

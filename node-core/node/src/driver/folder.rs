@@ -33,13 +33,13 @@ pub enum StartError {
     )]
     Outdated { path: PathBuf, format: i64 },
     /// The identity is unusable.
-    #[error("there is no identity to start with")]
+    #[error("this computer's identity cannot be loaded")]
     Identity(#[from] IdentityError),
     /// The store is unusable.
-    #[error("the store cannot be used")]
+    #[error("Covey's database cannot be opened")]
     Store(#[from] StoreError),
     /// The networks did not start.
-    #[error("the networks did not start")]
+    #[error("Covey cannot open its network connections")]
     Net(#[from] NetError),
     /// The operating system is not supported.
     #[error(transparent)]
@@ -57,7 +57,8 @@ pub(crate) const DATABASE: &str = "covey.db";
 /// Name of the identity file in the data folder.
 pub(crate) const IDENTITY: &str = "identity";
 
-/// Creates missing folders, closes the data folder to other users, and locks it.
+/// Prepares the data folder for use: creates it if needed, makes it private to this user, and locks
+/// it against other processes.
 pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     let path = &options.data_dir;
     let folder_error = |source| StartError::Folder { path: path.clone(), source };
@@ -67,12 +68,13 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
         return Err(StartError::Outdated { path: path.clone(), format });
     }
 
-    let was_open = folder::make_private(path).map_err(folder_error)?;
-    if was_open {
+    let others_had_access = folder::make_private(path).map_err(folder_error)?;
+    if others_had_access {
         tracing::info!("access of other users to the data folder is removed");
     }
 
-    // Taking the lock needs some space already.
+    // The folder contains a filler file, which reserves space so that a node can start on a full
+    // disk. If that space is needed, free it now, because even taking the lock writes a file.
     if let Err(error) = reserve_file::release_if_needed(path) {
         tracing::warn!(%error, "the disk is full, and no reserved space can be freed");
     }
@@ -81,6 +83,8 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
         LockFailure::Held(holder) => StartError::Locked { path: path.clone(), holder },
         LockFailure::Io(source) => folder_error(source),
     })?;
+
+    // If the identity file is gone, we start as a new node, which must not use the old node's data.
     quarantine::archive_lost_identity(options).map_err(folder_error)?;
 
     if let Err(error) = reserve_file::refill(path) {

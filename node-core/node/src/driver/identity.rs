@@ -20,7 +20,8 @@ use ed25519_dalek::SigningKey;
 pub enum IdentityError {
     /// Restore the file from a backup; or move it away to start as a new node, unknown to the
     /// cluster.
-    #[error("the identity file {} is damaged; restore it from a backup, or move it away to become a new node", .0.display())]
+    #[error("the identity file {} is damaged; restore it from a backup, or move it away to start \
+        as a new computer", .0.display())]
     Damaged(PathBuf),
     /// Repair the file's permissions, or the disk.
     #[error("the identity file {} cannot be used", path.display())]

@@ -107,13 +107,17 @@ impl DriverInputs {
     pub(super) fn poll_queues(&mut self) -> Vec<DriverInput> {
         let mut batch = Vec::new();
 
+        // Only the end of the store, the host or the network is reported here. `next` notices when
+        // the handles are gone.
+        let ignore_closed = None;
+
         batch.extend(try_next(&mut self.store, DriverInput::Store, Some(InputSource::Store)));
         batch.extend(try_next(&mut self.host, DriverInput::Host, Some(InputSource::Host)));
         if let Some(requests) = &mut self.requests {
-            batch.extend(try_next(requests, DriverInput::Request, None));
+            batch.extend(try_next(requests, DriverInput::Request, ignore_closed));
         }
-        batch.extend(try_next(&mut self.route_requests, DriverInput::Route, None));
-        batch.extend(try_next(&mut self.results, DriverInput::TaskResult, None));
+        batch.extend(try_next(&mut self.route_requests, DriverInput::Route, ignore_closed));
+        batch.extend(try_next(&mut self.results, DriverInput::TaskResult, ignore_closed));
         batch.extend(try_next(&mut self.net, DriverInput::Net, Some(InputSource::Net)));
 
         batch

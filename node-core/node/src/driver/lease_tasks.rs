@@ -1,10 +1,11 @@
-//! Leases of this node: requests them from the Raft group for exclusive agents and for the node's
-//! names, and renews them.
+//! Acquires and renews this node's leases from the Raft group.
 //!
 //! An exclusive agent must never run on two nodes at once, so it runs only while its node holds a
-//! lease. The node's state machine asks for a lease with a *claim*, which an `Epoch` identifies.
-//! One task for each claim acquires and renews the lease, and reports every grant and the loss of
-//! the lease to the state machine.
+//! lease. One further lease covers all names that this node has registered through Raft.
+//!
+//! A *claim* is one request of the node's state machine for a lease, and is identified by an
+//! `Epoch`. Each claim gets a task that acquires the lease and keeps renewing it. The task reports
+//! every renewal to the state machine, and also the loss of the lease.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -33,13 +34,13 @@ use tokio::{
 use super::{NodeParts, name_lease_clock::NameLeaseClock};
 use crate::base::{Base, supervisor::Supervisor, ticks::Ticks};
 
-/// Claims of this node on exclusive agents and on its names.
+/// Starts and stops the tasks that hold this node's leases; cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct LeaseTasks {
     consensus: ConsensusHandle,
     host: Host,
     name_lease: NameLeaseClock,
-    /// Dropping a sender releases its claim.
+    /// Active claims by id. Dropping a sender tells the claim's task to release its lease.
     claims: Arc<Mutex<BTreeMap<Epoch, oneshot::Sender<()>>>>,
     supervisor: Supervisor,
     /// Owner of the tasks, which release their leases while the node stops.
@@ -68,7 +69,7 @@ struct LeaseTask {
     expires_at: Instant,
 }
 
-/// Interval for checking reachable voters; the failure detector takes 100 ms.
+/// Interval for counting the reachable voters. The failure detector is no faster than this.
 const VOTERS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Reports the number of reachable voters to the node, until the node stops.
@@ -104,9 +105,9 @@ impl LeaseTasks {
             LeaseTask { claim: request, consensus, host, name_lease, clock, inputs, expires_at };
 
         self.tasks.spawn(self.supervisor.critical("lease", async move {
-            let claim = task.claim.claim;
+            let claim_id = task.claim.claim;
             task.run(release_signal).await;
-            claims.lock().remove(&claim);
+            claims.lock().remove(&claim_id);
         }));
     }
 
@@ -118,7 +119,10 @@ impl LeaseTasks {
 
     /// Returns `true` if the holder of a lock is an active claim of this node.
     pub(super) fn holds_claim(&self, holder: &LeaseHolder) -> bool {
-        self.claims.lock().keys().any(|claim| session(*claim).as_ref() == Some(&holder.session))
+        self.claims
+            .lock()
+            .keys()
+            .any(|claim| session_name(*claim).as_ref() == Some(&holder.session))
     }
 
     /// Proposes a change of name holders, and reports the result to the node.
@@ -140,17 +144,17 @@ impl LeaseTasks {
 }
 
 impl LeaseTask {
-    /// Interval that allows four renewals before the lease is lost, so that two may fail.
+    /// Interval between renewals. Four fit into one lease, so it survives two failed renewals.
     const RENEW_INTERVAL: Duration = Duration::from_millis(1_250);
     /// Timeout of one proposal: longer than a leader election takes.
     const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(1_000);
     /// Pause after a failed attempt.
     const RETRY_DELAY: Duration = Duration::from_millis(100);
-    /// Timeout for acquiring the lease. It leaves time for the expiry of an earlier lease that a
-    /// failed leader still tracked.
+    /// Timeout for acquiring the lease. An earlier lease may still be on record after the leader
+    /// has failed, and this leaves time for it to expire.
     const ACQUIRE_TIMEOUT: Duration = Duration::from_secs(3);
-    /// Margin before the end of a lease at which the process guard kills a program that could not
-    /// be stopped.
+    /// An exclusive agent must be dead before its lease ends. If it is still running this long
+    /// before the end, a separate guard process kills it.
     const GUARD_MARGIN: Duration = Duration::from_millis(500);
 
     /// Acquires the lease, and renews it until it is released or lost, or the node stops.
@@ -186,7 +190,7 @@ impl LeaseTask {
     async fn acquire(&mut self) -> Option<u64> {
         let LeaseClaim { lock, claim, lease } = self.claim.clone();
         let me = self.host.node();
-        let session = session(claim)?;
+        let session = session_name(claim)?;
         let is_name_lease = lock.kind == LockKind::Names;
         let command = CoordinationCommand::Acquire {
             lock,
@@ -204,8 +208,9 @@ impl LeaseTask {
                     holder,
                     ..
                 }))) => {
-                    // The lease on this node's names can be held only by an earlier claim of this
-                    // node, from this run or a previous one. That claim is about to end.
+                    // Nobody else competes for the lease on this node's names. If it is held, the
+                    // holder is an earlier claim of ours, perhaps from before a restart. That will
+                    // end soon, so retry.
                     let should_retry = is_name_lease && Instant::now() < deadline;
                     if !should_retry {
                         self.report(LeaseUpdate::Lost { holder: Some(holder.node) }).await;
@@ -229,14 +234,17 @@ impl LeaseTask {
     async fn propose(&mut self, command: CoordinationCommand) -> Result<u64, ProposeError> {
         let lease = self.claim.lease;
 
-        // The clocks are read before the proposal. The Raft group starts the lease later, so the
-        // lease never ends there before it ends here.
+        // Count the lease from before the proposal. The Raft group starts counting later, so we
+        // always consider the lease expired before the group can grant it to another node. Each
+        // user of the lease has its own clock: this task, the state machine, and the checks that
+        // must survive sleep.
         let requested_at = Instant::now();
         let node_time = self.clock.now().at;
         let uptime_at_request = clock::uptime();
 
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
-        let response = group.propose(command, None, Self::ATTEMPT_TIMEOUT).await?;
+        let idempotency_key = None;
+        let response = group.propose(command, idempotency_key, Self::ATTEMPT_TIMEOUT).await?;
         let ApplyResponse::Coordination(CoordinationResponse::Held { token }) = response else {
             return Err(ProposeError::Unknown);
         };
@@ -268,7 +276,8 @@ impl LeaseTask {
         while Instant::now() < self.expires_at {
             let Some(group) = self.consensus.group() else { return };
             let release = CoordinationCommand::Release { lock: lock.clone(), token };
-            match group.propose(release, None, Self::ATTEMPT_TIMEOUT).await {
+            let idempotency_key = None;
+            match group.propose(release, idempotency_key, Self::ATTEMPT_TIMEOUT).await {
                 Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
                 Err(_) => tokio::time::sleep(Self::RETRY_DELAY).await,
             }
@@ -282,12 +291,14 @@ impl LeaseTask {
     }
 }
 
-/// Returns the unique session name of a claim, so that the end of one claim never releases another.
-fn session(claim: Epoch) -> Option<Name> {
+/// Returns the name under which a claim holds its lease in the Raft group. Each claim has its own
+/// name, so that releasing an old claim can't release the lease of a newer one.
+fn session_name(claim: Epoch) -> Option<Name> {
     Name::new(&format!("claim-{}", claim.0)).ok()
 }
 
-/// Proposes a change of name holders under one proposal id, so that retries apply it only once.
+/// Proposes a change of name holders, and retries while the outcome is unknown. All attempts use
+/// the same proposal number, so the change is applied only once.
 async fn propose_name_command(
     consensus: &ConsensusHandle,
     command: name_leases::NameLeaseCommand,
@@ -299,7 +310,11 @@ async fn propose_name_command(
         let group = consensus.wait_for_group().await.map_err(|_| NameCommandError::NoLeader)?;
         let number = proposal_number.get_or_insert_with(|| group.number());
         let remaining = deadline.saturating_duration_since(Instant::now());
-        let result = group.propose_as(number, None, command.clone().into(), None, remaining).await;
+        let on_behalf_of = None;
+        let idempotency_key = None;
+        let proposal = command.clone().into();
+        let result =
+            group.propose_as(number, on_behalf_of, proposal, idempotency_key, remaining).await;
 
         let error = match result {
             Ok(ApplyResponse::Names(response)) => return Ok(response),

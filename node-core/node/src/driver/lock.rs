@@ -96,7 +96,8 @@ impl Holder {
             Err(_) => return Some(Self::default()),
         };
 
-        // If this takes the lock, closing the file releases it again.
+        // Test the lock by trying to take it. If that works, nobody held it, and closing the file
+        // releases it again.
         if file.try_lock_shared().is_ok() { None } else { Some(Self::read(file)) }
     }
 
@@ -129,7 +130,7 @@ impl fmt::Display for Holder {
         }
 
         match self.remote_machine() {
-            Some(machine) => write!(f, " on the machine {machine}"),
+            Some(machine) => write!(f, " on the computer {machine}"),
             None => Ok(()),
         }
     }

@@ -40,7 +40,7 @@ struct NameLeaseUpdate {
 impl NameLeaseFollower {
     /// Time for which the release of an earlier lease is attempted. After this time the lease has
     /// expired anyway.
-    const END_TIMEOUT: Duration = Duration::from_secs(6);
+    const RELEASE_TIMEOUT: Duration = Duration::from_secs(6);
     /// Timeout of one attempt. Several are needed, because a starting node sees no majority at
     /// first.
     const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -64,6 +64,7 @@ impl NameLeaseFollower {
 
     /// Reports the name leases of one Raft group while that group is open.
     async fn follow_group(&self, group: Option<Arc<RaftGroup>>, inputs: &mpsc::Sender<Input>) {
+        // Without a group there is nothing to do. `follow` drops this future once a group opens.
         let Some(group) = group else { return std::future::pending().await };
 
         let mut changes = group.follow(StatePart::Names);
@@ -72,7 +73,7 @@ impl NameLeaseFollower {
 
         loop {
             changes.mark_unchanged();
-            let (update, _) =
+            let (update, _revision) =
                 group.read_local(|state| changes_since(state.name_leases(), reported_index));
             if let Some(NameLeaseUpdate { index, whole, names }) = update {
                 reported_index = Some(index);
@@ -81,7 +82,7 @@ impl NameLeaseFollower {
                 }
             }
 
-            self.end_previous_lease(&group, &mut released_token);
+            self.release_unused_lease(&group, &mut released_token);
 
             if changes.changed().await.is_err() {
                 // The Raft group is closed; `follow` continues with the next one.
@@ -90,14 +91,15 @@ impl NameLeaseFollower {
         }
     }
 
-    /// Releases the lease of this node's previous run, or of an abandoned claim, so that other
-    /// nodes need not wait for its expiry.
+    /// Releases this node's name lease if the Raft group still records one that no task here is
+    /// using, for example from before a restart. Other nodes would otherwise have to wait until it
+    /// expires.
     ///
     /// `released_token` holds the token of the lease that was released last, so that each lease is
     /// released only once.
-    fn end_previous_lease(&self, group: &Arc<RaftGroup>, released_token: &mut Option<u64>) {
+    fn release_unused_lease(&self, group: &Arc<RaftGroup>, released_token: &mut Option<u64>) {
         let lock = LockKey::names(self.me);
-        let (lease, _) = group
+        let (lease, _revision) = group
             .read_local(|state| state.coordination().lock_state(&lock)?.leases.first().cloned());
         let Some(lease) = lease else { return };
 
@@ -112,10 +114,11 @@ impl NameLeaseFollower {
 
     /// Proposes the release of a lease until the group has decided on it, or the lease has expired.
     async fn release(group: Arc<RaftGroup>, lock: LockKey, token: u64) {
-        let deadline = Instant::now() + Self::END_TIMEOUT;
+        let deadline = Instant::now() + Self::RELEASE_TIMEOUT;
         while Instant::now() < deadline {
             let command = CoordinationCommand::Release { lock: lock.clone(), token };
-            match group.propose(command, None, Self::ATTEMPT_TIMEOUT).await {
+            let idempotency_key = None;
+            match group.propose(command, idempotency_key, Self::ATTEMPT_TIMEOUT).await {
                 Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden) => return,
                 Err(error) => {
                     tracing::debug!(%error, "cannot release an earlier lease");
@@ -126,17 +129,18 @@ impl NameLeaseFollower {
     }
 }
 
-/// Returns the changes since the log index `applied`; `None` if there are none.
-fn changes_since(name_leases: &NameLeases, applied: Option<u64>) -> Option<NameLeaseUpdate> {
+/// Returns the changes since the log index `reported`; `None` if there are none.
+fn changes_since(name_leases: &NameLeases, reported: Option<u64>) -> Option<NameLeaseUpdate> {
     let index = name_leases.last_change();
 
-    let Some(changed) = applied.and_then(|applied| name_leases.changed_after(applied)) else {
-        // Nothing was reported yet, or the changes since then are no longer all kept.
+    let Some(changed) = reported.and_then(|reported| name_leases.changed_after(reported)) else {
+        // Either this is the first report, or the history of changes doesn't reach back far enough.
+        // Send a full snapshot.
         let names =
             name_leases.iter().map(|(name, lease)| (name.clone(), Some(lease.clone()))).collect();
         return Some(NameLeaseUpdate { index, whole: true, names });
     };
-    if applied == Some(index) {
+    if reported == Some(index) {
         return None;
     }
 

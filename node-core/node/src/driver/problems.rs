@@ -2,7 +2,7 @@
 //!
 //! A problem is a state that needs a person. The *shell*, the code around the state machine, polls
 //! its components for such states once a second, and reports the list whenever it has changed. Each
-//! submodule words the problems of one component.
+//! submodule describes the problems of one component.
 
 mod disk;
 mod https;
@@ -28,12 +28,13 @@ use tokio::time::Instant;
 use self::{leader::LeaderWatch, survivor::SurvivorWatch};
 use super::NodeParts;
 
-/// Finds the problems of the shell, once a second.
+/// Polls the node's components for problems, and remembers what was last reported.
 #[derive(Debug, Default)]
 pub(super) struct ShellProblems {
     /// Address of a second machine with this node's identity, and the time of its last detection.
     duplicate: Option<(String, Instant)>,
     leader: LeaderWatch,
+    /// Measures for how long this node has been working without its lost partner.
     survivor: SurvivorWatch,
     /// Problems that were last reported to the node.
     reported: Vec<ProblemView>,
@@ -79,12 +80,16 @@ impl ShellProblems {
 
     /// Returns the problem of a second machine with this node's identity, if one was seen recently.
     fn duplicate_problem(&mut self, me: NodeId) -> Option<ProblemView> {
+        // Forget a detection that is too old.
         self.duplicate.take_if(|(_, detected_at)| detected_at.elapsed() >= Self::DUPLICATE_TTL);
         let (address, _) = self.duplicate.as_ref()?;
 
         let text = format!("Duplicate identity at {address}");
         let problem = ProblemView::new(ProblemKind::DuplicateIdentity, Subject::Node(me), text)
-            .detail("Its data folder is a copy of this one. Start Covey there with a new one.")
+            .detail(
+                "That computer uses a copy of this computer's data folder. Start Covey there \
+                with a new data folder.",
+            )
             .remedy(Remedy::check_connection());
         Some(problem)
     }
@@ -95,7 +100,9 @@ impl ShellProblems {
         let mut problems = Vec::new();
         problems.extend(self.leader.problem(Instant::now(), &group.view()));
 
-        // The watch keeps measuring the time alone, even while another problem takes its place.
+        // When one of two computers is lost, the survivor keeps running jobs in an overlay, a local
+        // copy of the cluster state. Always update the watch, so that it measures this time
+        // correctly even while we report the need for a recovery instead.
         let is_alone = group.has_overlay() && group.voters().is_lost();
         let alone_in = if is_alone { Some(cluster) } else { None };
         let survivor_problem = self.survivor.problem(Instant::now(), alone_in);
@@ -115,14 +122,14 @@ impl ShellProblems {
             }
         });
 
-        let (contests, _) =
+        let (reservation_problems, _revision) =
             group.read_local(|state| reservations::problems(node, state.market_state()));
-        problems.extend(contests);
+        problems.extend(reservation_problems);
 
         problems
     }
 
-    /// Returns the worst fault of the disk, which the members see.
+    /// Returns the worst disk fault among the reported problems, for display on the other members.
     pub(super) fn disk_state(&self) -> DiskState {
         self.reported.iter().map(|problem| disk::state(problem.kind)).max().unwrap_or_default()
     }

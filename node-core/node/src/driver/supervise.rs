@@ -1,8 +1,8 @@
 //! Supervision of the event loop, and cleanup after its end.
 //!
 //! However the loop ends, even by a panic, the agents are stopped and the sockets and stores are
-//! closed (D4). Only then is the data folder unlocked and the end reported, so that another node
-//! can start in the same folder at once.
+//! closed (invariant D4 in `driver`). Only then is the data folder unlocked and the end reported,
+//! so that another node can start in the same folder at once.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -23,11 +23,12 @@ pub enum StopCause {
     /// The node was asked to stop, and left gracefully.
     #[error("stop requested: {reason}")]
     Asked { reason: String },
-    /// Duplicate identity: another machine has been running with it for longer. Give this node a
+    /// Another machine uses the same node key, and has been running for longer. Give this node a
     /// separate data folder, or stop the other one.
     #[error(
-        "duplicate identity: the machine at {address} runs a copy of this data folder. To make \
-        this one a separate node, delete the file `identity` in its data folder and start it again"
+        "duplicate identity: the computer at {address} runs a copy of this data folder. To make \
+        this one a separate computer, delete the file `identity` in its data folder and start it \
+        again"
     )]
     DuplicateIdentity {
         /// Address of the other machine.
@@ -39,8 +40,8 @@ pub enum StopCause {
     /// The disk rejected writes until the queue of pending writes overflowed: free some space, and
     /// restart the node.
     #[error(
-        "the disk rejected writes for too long: free some space or repair the disk, then start the \
-        node again"
+        "the disk rejected writes for too long: free some space or repair the disk, then start \
+        Covey again"
     )]
     Disk,
     /// A component ended unexpectedly: restart the node.
@@ -61,8 +62,9 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 impl Driver {
     /// Spawns the root task of the node, which owns all other tasks.
     ///
-    /// The task has no handle, because the node leaves gracefully after its last `NodeHandle` is
-    /// dropped. `stopped` receives the cause after the cleanup.
+    /// The task is detached on purpose: after the last `NodeHandle` is dropped, it must keep
+    /// running so that the node can leave gracefully. `stopped` receives the cause after the
+    /// cleanup.
     pub(crate) fn spawn(
         self,
         inputs: DriverInputs,
@@ -84,7 +86,8 @@ impl Driver {
 async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Command>) -> StopCause {
     let result = catch_panic("event loop", driver.run(inputs, commands)).await;
 
-    // Close the ports at which this node serves agents.
+    // Close the ports at which this node serves agents, by giving each listener an empty
+    // configuration.
     driver.listeners.set(BTreeMap::new()).await;
     driver.container_listeners.set(BTreeMap::new()).await;
     driver.lan_services.set(Entrance::default()).await;
@@ -101,7 +104,7 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
         StopCause::Asked { .. } | StopCause::DuplicateIdentity { .. } | StopCause::Killed => {}
     }
 
-    let book = net.address_book();
+    let address_book = net.address_book();
     if cause == StopCause::Killed {
         // A killed node falls silent at once, as in a crash.
         net.stop().await;
@@ -122,9 +125,10 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
     rpc.shutdown().await;
     tasks.shutdown().await;
 
+    // A killed node skips the final saving of metrics and peer addresses, as a crash would.
     if cause != StopCause::Killed {
         let _ = spawn_blocking(move || monitor.close()).await;
-        store.save_addresses(adapters::to_store(book)).await;
+        store.save_addresses(adapters::to_store(address_book)).await;
     }
     store.close().await;
 

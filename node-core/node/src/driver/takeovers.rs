@@ -22,28 +22,30 @@ use tokio::time::Instant;
 pub(super) struct TakeoverCache {
     /// Node that would take over each agent.
     targets: BTreeMap<Name, NodeId>,
-    /// Hash of the inputs of `targets`, and the end of their validity.
-    basis: Option<(u64, Instant)>,
+    /// Hash of the inputs from which `targets` was computed, and the time at which it expires.
+    validity: Option<(u64, Instant)>,
 }
 
 impl TakeoverCache {
-    /// Shortest validity. Inputs that the hash omits, such as load, show after this time.
+    /// Minimum lifetime of a result. A change that the hash does not cover, such as a change of
+    /// load, shows only once the result has expired.
     const MIN_LIFETIME: Duration = Duration::from_secs(2);
-    /// Validity as a multiple of the computing time: a cluster at rest spends 0.5 % on takeovers.
+    /// A result lives this many times as long as it took to compute, so that a quiet cluster spends
+    /// at most 0.5 % of its time on this.
     const LIFETIME_PER_COST: u32 = 200;
 
-    /// Adds the takeovers to the views of the agents.
+    /// Sets the `takeover` field of each agent's view, after recomputing the cache if it is stale.
     pub(super) fn fill(&mut self, node: &Node, nodes: &[NodeView], agents: &mut [AgentView]) {
         let hash = hash_inputs(nodes, agents);
         let now = Instant::now();
 
         let is_valid =
-            self.basis.is_some_and(|(known_hash, until)| known_hash == hash && now < until);
+            self.validity.is_some_and(|(known_hash, until)| known_hash == hash && now < until);
         if !is_valid {
             self.targets = node.takeovers();
 
             let lifetime = Self::MIN_LIFETIME.max(now.elapsed() * Self::LIFETIME_PER_COST);
-            self.basis = Some((hash, now + lifetime));
+            self.validity = Some((hash, now + lifetime));
         }
 
         for agent in agents {
@@ -53,8 +55,8 @@ impl TakeoverCache {
     }
 }
 
-/// Hashes the facts whose change must show at once: hosts, pins, copies of data, and the states of
-/// the nodes.
+/// Hashes the inputs that must invalidate the cache at once: the states of the nodes, where each
+/// agent runs or is pinned, and whether its data has a copy.
 fn hash_inputs(nodes: &[NodeView], agents: &[AgentView]) -> u64 {
     let mut hasher = DefaultHasher::new();
 

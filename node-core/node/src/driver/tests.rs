@@ -86,7 +86,7 @@ fn folder_that_another_machine_uses_is_refused_with_its_name() {
 
     let Err(LockFailure::Held(holder)) = Lock::take(&dir.0) else { panic!("taken") };
 
-    assert_eq!(holder.to_string(), "process 12 on the machine shelf.lan");
+    assert_eq!(holder.to_string(), "process 12 on the computer shelf.lan");
 }
 
 #[tokio::test]

@@ -1,8 +1,9 @@
 //! Snapshots of the node for user interfaces, refreshed on demand and at a limited rate.
 //!
-//! Building these *views* takes time of the event loop. The loop therefore only notes the extent of
-//! each change, and the views are rebuilt when somebody asks for them or subscribes to them. They
-//! also get facts that the node's state machine lacks, such as traffic and open questions.
+//! These snapshots are called *views*. Building them blocks the event loop, so the loop only notes
+//! that something has changed, and the views are rebuilt when a client asks for them or has
+//! subscribed to them. This module also adds what the node's state machine doesn't know, such as
+//! traffic and the questions that wait for a person's answer.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -27,7 +28,7 @@ use crate::{
 pub(super) enum ViewChange {
     /// No change.
     Nothing,
-    /// Only metrics, such as silences and round trips.
+    /// Only measurements changed, such as round-trip times or the time since a peer was last heard.
     Metrics,
     /// Changes of state.
     State,
@@ -46,7 +47,7 @@ struct CounterSample {
 #[derive(Debug)]
 pub(crate) struct ViewPublisher {
     views: watch::Sender<Arc<Views>>,
-    /// Number of the latest name change.
+    /// Sequence number of the latest change in the name registry.
     names: watch::Sender<u64>,
     /// Most recent events, oldest first.
     events: BTreeMap<Stamp, Arc<EventRecord>>,
@@ -61,11 +62,11 @@ pub(crate) struct ViewPublisher {
     /// Largest change since the last refresh.
     change: ViewChange,
     takeovers: TakeoverCache,
-    /// Source of the questions to people.
+    /// Access to the cluster state, from which the open questions are read.
     consensus: ConsensusHandle,
     refreshed_at: Instant,
     /// Duration of the last refresh.
-    cost: Duration,
+    refresh_duration: Duration,
 }
 
 impl ViewPublisher {
@@ -107,13 +108,14 @@ impl ViewPublisher {
             takeovers: TakeoverCache::default(),
             consensus,
             refreshed_at: Instant::now(),
-            cost: Duration::ZERO,
+            refresh_duration: Duration::ZERO,
         };
 
         for event in events {
             views.add_event(event);
         }
 
+        // Replace the incomplete views from above with real ones.
         views.current_views(node);
         views
     }
@@ -123,12 +125,13 @@ impl ViewPublisher {
         &self.views
     }
 
-    /// Returns the channel of the latest name change's number.
+    /// Subscribes to the sequence number of the latest change in the name registry.
     pub(crate) fn names(&self) -> watch::Receiver<u64> {
         self.names.subscribe()
     }
 
-    /// Notifies watchers of names if `head` is new.
+    /// Wakes the subscribers of `names` if `head`, the registry's latest sequence number, has
+    /// changed.
     pub(super) fn names_changed(&self, head: u64) {
         self.names.send_if_modified(|last_head| std::mem::replace(last_head, head) != head);
     }
@@ -149,15 +152,19 @@ impl ViewPublisher {
     fn agents(&self, node: &Node) -> Vec<AgentView> {
         let mut agents = node.agents();
         for agent in &mut agents {
+            // All replicas of an MCP server share one entry in `tools`.
             let server = agent.replica_of.as_ref().unwrap_or(&agent.id);
             let tools = self.tools.get(server).copied();
             let load = self.loads.get(&agent.id).copied().unwrap_or_default();
             agent.traffic = load.view(agent.kind, tools);
 
+            // Only traffic through a gateway is counted. Clients can bypass the gateway to reach a
+            // compose stack or a container with published ports, so these counts may be too low.
             if let Some(traffic) = &mut agent.traffic
                 && let Some(spec) = node.spec(&agent.id)
             {
-                traffic.is_partial = spec.compose_project().is_some() || spec.runtime.has_standalone_bindings();
+                traffic.is_partial =
+                    spec.compose_project().is_some() || spec.runtime.has_standalone_bindings();
             }
         }
         agents
@@ -180,7 +187,7 @@ impl ViewPublisher {
     fn open_questions(&self, status: &StatusView) -> Vec<OpenQuestionView> {
         let Some(group) = self.consensus.group() else { return Vec::new() };
 
-        let (questions, _) = group.read_local(|state| {
+        let (questions, _revision) = group.read_local(|state| {
             state
                 .questions()
                 .iter_open()
@@ -237,14 +244,17 @@ impl ViewPublisher {
             ViewChange::Metrics => Self::METRICS_INTERVAL,
             ViewChange::State => Self::INTERVAL,
         };
-        Some(self.refreshed_at + min_interval.max(self.cost * Self::TIME_SHARE_DIVISOR))
+        Some(self.refreshed_at + min_interval.max(self.refresh_duration * Self::TIME_SHARE_DIVISOR))
     }
 
-    /// Refreshes the views if they have subscribers and a refresh is cheap, so that a requester
-    /// sees the change by the time the response arrives.
+    /// Refreshes the views ahead of schedule, so that a client that made a change sees it by the
+    /// time its response arrives. Does nothing without subscribers, or if refreshes would exceed
+    /// their share of the event loop's time.
     pub(super) fn refresh(&mut self, node: &Node) {
         let has_subscribers = self.views.receiver_count() > 0;
-        if has_subscribers && self.refreshed_at.elapsed() >= self.cost * Self::TIME_SHARE_DIVISOR {
+        if has_subscribers
+            && self.refreshed_at.elapsed() >= self.refresh_duration * Self::TIME_SHARE_DIVISOR
+        {
             self.current_views(node);
         }
     }
@@ -272,7 +282,7 @@ impl ViewPublisher {
 
         self.change = ViewChange::Nothing;
         self.refreshed_at = Instant::now();
-        self.cost = self.refreshed_at.duration_since(started_at);
+        self.refresh_duration = self.refreshed_at.duration_since(started_at);
         views
     }
 }

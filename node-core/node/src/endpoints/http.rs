@@ -63,8 +63,8 @@ use crate::{
 /// third.
 pub const MAX_BODY_LEN: usize = 2 << 20;
 
-/// Ports to try in order if there is no persistent port, except those that Covey uses on the LAN.
-/// The range begins after the default ports of the lobby and the fabric.
+/// Ports to try in order if the port of the last run is unknown or taken. The range begins after
+/// the two default ports for connections between nodes.
 const PORTS: RangeInclusive<u16> = 4702..=4799;
 
 /// Time for pending requests to finish after the endpoint closes.
@@ -112,8 +112,9 @@ impl HttpState {
         }
     }
 
-    /// Returns a future that completes when lasting responses have to end: the endpoint closes, or
-    /// the token that was valid at this call is replaced.
+    /// Returns a future that completes when the endpoint closes or the current access token is
+    /// replaced. Long-lived connections such as WebSockets are authenticated only once, so they use
+    /// this to learn that they must end.
     fn access_ended(&self) -> impl Future<Output = ()> + Send + use<> {
         let closed = self.closed();
         let replaced = self.token.replaced();
@@ -150,6 +151,7 @@ impl HttpEndpoint {
 
         let (close, close_receiver) = watch::channel(false);
         let token = Arc::new(CurrentToken::new(token, address));
+        // Share the token with the control interface, which has the command that replaces it.
         *control.token.lock() = Some(Arc::clone(&token));
         let state = HttpState {
             gateway: control.node.parts.gateway.with_own_connections(),
@@ -182,9 +184,11 @@ impl HttpEndpoint {
         Ok(Self { address, token, close, task })
     }
 
-    /// Opens the endpoint of the data folder `data_dir` with the folder's persistent token, and
-    /// writes the endpoint file. Port 0 selects the folder's persistent port, or else a free port,
-    /// which becomes persistent.
+    /// Opens the endpoint for the data folder `data_dir`, and writes the endpoint file.
+    ///
+    /// The token and the port are persisted in the folder, so that they survive a restart. If
+    /// `address` has port 0, the persisted port is tried first; if that fails, a free port is
+    /// chosen and persisted instead.
     ///
     /// # Errors
     ///
@@ -206,6 +210,8 @@ impl HttpEndpoint {
         let endpoint =
             first_available(address, &ports, |address| Self::open(control.clone(), address, token))
                 .await?;
+
+        // If the token is replaced later, the files that are written below must be updated.
         endpoint.token.store_in(data_dir);
 
         let current = PersistedEndpoint::new(endpoint.address.port(), token);
@@ -255,7 +261,10 @@ impl HttpEndpoint {
 #[derive(Debug, thiserror::Error)]
 pub enum HttpEndpointError {
     /// The address is reachable from other machines, and the endpoint has no TLS: choose 127.0.0.1.
-    #[error("{address} can be reached by other machines; the control interface stays on this one")]
+    #[error(
+        "other computers could reach {address}, but the panel and the API must stay private: \
+        use a loopback address such as 127.0.0.1"
+    )]
     NotLoopback { address: SocketAddr },
     /// The port is not available: choose another port, or 0 for a free port.
     #[error("cannot listen at {address}")]
@@ -268,8 +277,8 @@ pub enum HttpEndpointError {
     Entropy(#[from] EntropyError),
 }
 
-/// Returns the ports to try if none was requested: the persistent port, then the usual range, and
-/// finally 0, which lets the system choose.
+/// Returns the ports to try if none was requested: the persisted port, then `PORTS` without those
+/// that Covey uses on the LAN, and finally 0, which lets the system choose.
 fn candidate_ports(persisted: Option<&PersistedEndpoint>) -> Vec<u16> {
     let mut ports = Vec::new();
     if let Some(persisted) = persisted {
@@ -316,6 +325,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/metrics", get(prometheus))
         .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::metrics_token));
 
+    // Running agents and jobs may use these routes too, with their own tokens.
     let for_programs_too = Router::new()
         .route("/command/{name}", post(command))
         .route("/content/tree", post(content::put))
@@ -337,7 +347,7 @@ fn router(shared: Arc<HttpState>) -> Router {
     Router::new()
         .nest("/api", api)
         .merge(metrics)
-        // This handler checks the keys of assistants.
+        // AI assistants have their own keys instead of a token, which this handler checks.
         .route("/mcp", any(mcp::serve))
         .route("/login/{code}", get(login::open))
         .route("/oauth/callback", get(sign_in::finish))
@@ -373,15 +383,15 @@ async fn serve(listener: LoopbackListener, shared: Arc<HttpState>) {
     gateway::serve(listener, &connections, rules, closed, handle).await;
 }
 
-/// Passes a request on to an agent, to the models, or to the routes of this endpoint.
+/// Passes a request on to an agent, to the language model API, or to the routes of this endpoint.
 async fn route_request(
     gateway: &Gateway,
     routes: &TowerToHyperService<Router>,
     mut request: Request,
     client: &Downstream,
 ) -> Response {
-    // An agent is addressed as `NAME.localhost` or by a host name of its own, so that its pages
-    // have another origin than the panel.
+    // An agent is addressed as `NAME.localhost` or by a custom host name. Browsers thus treat its
+    // pages as a different origin from the panel.
     let host = auth::single_header(request.headers(), &header::HOST).unwrap_or_default();
     let agent = if let Some(labels) = agent_of(host) {
         let Some(agent) = gateway.agent_at(labels).await else {
@@ -403,6 +413,7 @@ async fn route_request(
     Box::pin(routes.call(request)).await.into_response()
 }
 
+/// Executes the command `name` with the rights of the client's token.
 async fn command(
     Extension(control): Extension<Control>,
     Path(name): Path<String>,
@@ -437,7 +448,8 @@ async fn prometheus(State(shared): HttpContext) -> ApiResult<Response> {
     Ok((content_type, text).into_response())
 }
 
-/// Proves that this node wrote the endpoint file, before a client reveals the token.
+/// Proves to a client that this server knows the token. The endpoint file may be stale, and another
+/// program may have taken the port, so a client asks for this proof before it sends the token.
 async fn proof(State(shared): HttpContext, Path(nonce): Path<String>) -> ApiResult<String> {
     let Some(nonce) = unhex::<32>(&nonce) else {
         let reason = "a nonce has 64 hexadecimal digits".to_owned();

@@ -21,7 +21,7 @@ impl NodeHandle {
             return Ok(JoinPlan::new(&state, &ArchivedGroup::default()));
         };
 
-        let (archived_group, _) = group.read_local(|cluster| ArchivedGroup::from(cluster));
+        let (archived_group, _revision) = group.read_local(|cluster| ArchivedGroup::from(cluster));
         Ok(JoinPlan::new(&state, &archived_group))
     }
 }

@@ -1,5 +1,5 @@
-//! Resets a rate limit of calls. The reset goes through the Raft log, so that it reaches every
-//! node.
+//! Resets the counts of a rate limit on calls. The reset goes through the Raft log, so that it
+//! reaches every node.
 
 use covey_cluster_logic::{call_limits::RateReset, cluster_state::ApplyResponse};
 use covey_node_logic::Command;
@@ -22,10 +22,12 @@ impl NodeHandle {
         let RateReset { operation, actor } = reset.clone();
 
         let group = self.primitives().wait_for_group().await?;
-        let response = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
+        let idempotency_key = None;
+        let response = group.propose(reset, idempotency_key, PROPOSE_TIMEOUT).await?;
         let ApplyResponse::RateReset(number) = response else { return Err(ProposeError::Unknown) };
 
-        // A timeout is ignored, because the reset is committed and will be applied here anyway.
+        // Wait until this node has applied the reset. A timeout is ignored, because the reset is
+        // committed and will be applied here eventually.
         let local_reset = self.parts.rpc.guard().wait_for_reset(number);
         let _ = timeout(PROPOSE_TIMEOUT, local_reset).await;
 

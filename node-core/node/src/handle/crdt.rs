@@ -2,7 +2,7 @@
 //!
 //! The *scope* of a value says how it is replicated: `cluster` through the Raft log, `global` as a
 //! CRDT by gossip, and `local` not at all. The last two need no majority and live in the node's own
-//! state machine. `ScopedPrimitives` gives access to both places.
+//! state machine. `ScopedPrimitives` gives access to all three scopes.
 
 use std::sync::Arc;
 
@@ -51,7 +51,8 @@ impl NodeHandle {
 }
 
 impl ScopedPrimitives {
-    /// Returns the primitives for an agent of this node, which is then the holder of its leases.
+    /// Returns a client that acts for a local agent, so that the locks it acquires belong to that
+    /// agent.
     #[must_use]
     pub(crate) fn for_agent(&self, agent: Name) -> Self {
         Self { consensus: self.consensus.for_agent(agent), requests: self.requests.clone() }
@@ -93,8 +94,8 @@ impl ScopedPrimitives {
         self.requests.read(move |node| node.crdt_variable(&variable, scope)).await
     }
 
-    /// Returns the scopes in which this node knows a name: one, unless two sides of a partition
-    /// used the name in different scopes.
+    /// Returns the scopes in which `name` exists, as far as this node knows. Normally there is at
+    /// most one, but the two sides of a partition may have created the name in different scopes.
     ///
     /// # Errors
     ///
@@ -104,11 +105,11 @@ impl ScopedPrimitives {
         kind: ScopedValueKind,
         name: Name,
     ) -> Result<Vec<ReplicationScope>, AskError> {
-        let is_coordinated =
+        let is_in_cluster_scope =
             self.consensus.group().is_ok_and(|group| is_in_consensus(&group, kind, &name));
 
-        let mut scopes = self.requests.read(move |node| scopes(node, kind, &name)).await?;
-        if is_coordinated {
+        let mut scopes = self.requests.read(move |node| crdt_scopes(node, kind, &name)).await?;
+        if is_in_cluster_scope {
             scopes.push(ReplicationScope::Cluster);
         }
 
@@ -148,9 +149,10 @@ impl ScopedPrimitives {
 
 /// Returns `true` if the name exists in this node's copy of the Raft state.
 fn is_in_consensus(group: &Arc<RaftGroup>, kind: ScopedValueKind, name: &Name) -> bool {
-    let (exists, _) = group.read_local(|state| {
+    let (exists, _revision) = group.read_local(|state| {
         let state = state.coordination();
         match kind {
+            // A counter that does not exist reads as version 0.
             ScopedValueKind::Counter => state.counter(name).version > 0,
             ScopedValueKind::Variable => state.variable(name).is_some(),
         }
@@ -158,8 +160,8 @@ fn is_in_consensus(group: &Arc<RaftGroup>, kind: ScopedValueKind, name: &Name) -
     exists
 }
 
-/// Returns the scopes outside of consensus in which the name exists.
-fn scopes(node: &Node, kind: ScopedValueKind, name: &Name) -> Vec<ReplicationScope> {
+/// Returns which of the scopes `global` and `local` contain the name.
+fn crdt_scopes(node: &Node, kind: ScopedValueKind, name: &Name) -> Vec<ReplicationScope> {
     let mut scopes = Vec::new();
     match kind {
         // Counters have no local scope.

@@ -37,17 +37,17 @@ impl NodeHandle {
             Some(route) => route.node,
             None => self.last_node_of(name).await?,
         };
-        self.parts.rpc.logs(node, name, lines, None, Self::LOGS_TIMEOUT).await
+        let filter = None;
+        self.parts.rpc.logs(node, name, lines, filter, Self::LOGS_TIMEOUT).await
     }
 
-    /// Returns the newest selected log lines of an agent, oldest first, from all nodes that have
-    /// original or replicated lines; at most [`MAX_LOG_LINES`]. Also returns the live nodes that
-    /// did not respond.
+    /// Collects an agent's log from all live nodes. Returns the newest lines that match `filter`
+    /// (oldest first, at most [`MAX_LOG_LINES`]), and the nodes that could not be read.
     ///
     /// # Errors
     ///
     /// [`AgentCallError::Unknown`] if there is neither a line nor an agent of this name, and
-    /// [`AgentCallError::Refused`] if the owner of the agent keeps its lines from this node.
+    /// [`AgentCallError::Refused`] if the agent's owner does not allow this node to read its log.
     pub async fn logs(
         &self,
         name: &Name,
@@ -61,14 +61,14 @@ impl NodeHandle {
         .await;
 
         let mut all_lines = Vec::new();
-        let mut silent = Vec::new();
+        let mut unread_nodes = Vec::new();
         let mut is_refused = false;
         for (node, response) in nodes.iter().zip(responses) {
             match response {
                 Ok(node_lines) => all_lines.extend(node_lines),
                 Err(error) => {
                     is_refused |= matches!(error, AgentCallError::Refused);
-                    silent.push(*node);
+                    unread_nodes.push(*node);
                 }
             }
         }
@@ -83,7 +83,7 @@ impl NodeHandle {
             }
         }
 
-        Ok((newest_lines, silent))
+        Ok((newest_lines, unread_nodes))
     }
 
     /// Returns this node and the other live members.
@@ -95,7 +95,8 @@ impl NodeHandle {
         nodes
     }
 
-    /// Returns the node that runs or last ran an agent without a route; this node by default.
+    /// Looks up in the views where an agent runs or last ran, which works even if it has no route.
+    /// Returns this node if the views name none.
     async fn last_node_of(&self, name: &Name) -> Result<NodeId, AgentCallError> {
         let views = self.view_now().await.map_err(|_| AgentCallError::NodeStopped)?;
         let Some(agent) = views.agents.iter().find(|agent| agent.id == *name) else {

@@ -65,7 +65,7 @@ pub enum ArchivedKind {
 pub struct ReplayConflict {
     pub kind: ArchivedKind,
     pub name: Name,
-    /// Archived value; `None` for concurrent writes.
+    /// Archived value; `None` for a variable that had no single value because of concurrent writes.
     pub archived: Option<String>,
     /// Value in the cluster, if any.
     pub existing: Option<String>,
@@ -158,18 +158,18 @@ impl NodeHandle {
         let replay = Replay { primitives: self.scoped_primitives(), archive: archive.left };
         let counters = group.counters.iter().chain(&archive.state.counters);
         for (number, counter) in counters.enumerate() {
-            let outcome = replay.counter(number, counter).await?;
+            let outcome = replay.restore_counter(number, counter).await?;
             replayed.record(ArchivedKind::Counter, &counter.name, Some(&counter.value), outcome);
         }
 
         for variable in group.variables.iter().chain(&archive.state.variables) {
-            let outcome = replay.variable(variable).await?;
+            let outcome = replay.restore_variable(variable).await?;
             let value = variable.value.as_deref();
             replayed.record(ArchivedKind::Variable, &variable.name, value, outcome);
         }
 
         for decision in &group.decisions {
-            let outcome = replay.decision(decision).await?;
+            let outcome = replay.restore_decision(decision).await?;
             replayed.record(
                 ArchivedKind::Decision,
                 &decision.question,
@@ -181,7 +181,8 @@ impl NodeHandle {
         Ok(replayed)
     }
 
-    /// Restores settings that are unset here; settings of other nodes are skipped.
+    /// Restores the archived settings that the current cluster has not set. Settings that applied
+    /// only to another node of the former cluster are skipped.
     async fn replay_settings(
         &self,
         archived: &[SettingChange],
@@ -237,7 +238,7 @@ impl NodeHandle {
     }
 }
 
-/// Replay of the coordination state of one archive.
+/// Restores the counters, variables and decisions of one archive.
 struct Replay {
     primitives: ScopedPrimitives,
     /// Id of the archive.
@@ -246,12 +247,14 @@ struct Replay {
 
 impl Replay {
     /// Restores a counter; `number` is its position in the archive.
-    async fn counter(
+    async fn restore_counter(
         &self,
         number: usize,
         counter: &CounterView,
     ) -> Result<ReplayOutcome, ReplayError> {
         let CounterView { name, scope, value, .. } = counter;
+
+        // A new counter starts at zero, so we restore it by adding the archived value.
         let Ok(by) = value.parse() else {
             let reason = "the value is too large for a single change".to_owned();
             return Ok(ReplayOutcome::Conflict { existing: None, reason });
@@ -273,6 +276,7 @@ impl Replay {
             return Ok(ReplayOutcome::Restored);
         }
 
+        // This counter is replicated through Raft, where version 0 means that it does not exist.
         let consensus = &self.primitives.consensus;
         let (existing, _) = consensus.counter(name, Freshness::Linearizable).await?;
         if existing.version > 0 {
@@ -283,7 +287,8 @@ impl Replay {
         let key = IdempotencyKey::new(&format!("archive-{}-{number}", self.archive.0));
         consensus.propose(CoordinationCommand::Add { counter: name.clone(), by }, key).await?;
 
-        // If an earlier replay has used the key, the proposal has succeeded without any effect.
+        // If an earlier replay has used the same key, our proposal was treated as a retry and
+        // changed nothing. Read the counter back to find out.
         let (restored_counter, _) = consensus.counter(name, Freshness::Linearizable).await?;
         if restored_counter.version == 0 {
             let reason = "it was replayed before, and removed since".to_owned();
@@ -294,7 +299,10 @@ impl Replay {
     }
 
     /// Restores a variable in its archived scope.
-    async fn variable(&self, variable: &VariableView) -> Result<ReplayOutcome, ReplayError> {
+    async fn restore_variable(
+        &self,
+        variable: &VariableView,
+    ) -> Result<ReplayOutcome, ReplayError> {
         let VariableView { name, scope, value, terms, strategy, .. } = variable;
         let Some(value) = value.clone() else {
             let reason = "the variable had concurrent writes".to_owned();
@@ -309,10 +317,12 @@ impl Replay {
 
         if *scope == ReplicationScope::Global {
             let merge = MergeTerms { terms: terms.clone(), strategy: strategy.unwrap_or_default() };
-            return self.global_variable(name, value, merge).await;
+            return self.restore_global_variable(name, value, merge).await;
         }
 
-        // Neither command overwrites an existing variable.
+        // A variable with `terms` (rules for its value and its writers) must be registered, whereas
+        // a plain one is just written. Neither command overwrites an existing variable: expecting
+        // version 0 means that it must not exist yet.
         let variable = name.clone();
         let text = value.clone();
         let command = if *terms == VariableTerms::default() {
@@ -321,7 +331,8 @@ impl Replay {
             CoordinationCommand::Register { variable, value: text, terms: terms.clone() }
         };
 
-        match self.primitives.consensus.propose(command, None).await {
+        let idempotency_key = None;
+        match self.primitives.consensus.propose(command, idempotency_key).await {
             Ok(_) => Ok(ReplayOutcome::Restored),
             Err(ProposeError::Refused(ApplyError::Coordination(
                 CoordinationError::VersionConflict { .. },
@@ -334,7 +345,8 @@ impl Replay {
         }
     }
 
-    async fn global_variable(
+    /// Restores a variable that is replicated by gossip, unless this node knows it already.
+    async fn restore_global_variable(
         &self,
         name: &Name,
         value: String,
@@ -351,12 +363,17 @@ impl Replay {
         Ok(ReplayOutcome::Restored)
     }
 
-    async fn decision(&self, decision: &DecisionView) -> Result<ReplayOutcome, ReplayError> {
+    /// Restores a decision, which is a named question with one permanent answer.
+    async fn restore_decision(
+        &self,
+        decision: &DecisionView,
+    ) -> Result<ReplayOutcome, ReplayError> {
         let DecisionView { question, value, .. } = decision;
         let command =
             CoordinationCommand::Decide { question: question.clone(), value: value.clone() };
 
-        match self.primitives.consensus.propose(command, None).await {
+        let idempotency_key = None;
+        match self.primitives.consensus.propose(command, idempotency_key).await {
             Ok(CoordinationResponse::Decided { first: true, .. }) => Ok(ReplayOutcome::Restored),
             // The question was decided before, and a decision never changes.
             Ok(_) => {

@@ -32,15 +32,15 @@ use crate::{
 pub struct SessionClient {
     consensus: ConsensusHandle,
     messages: Messages,
-    /// Store of long subjects.
+    /// Blob store, which holds the subjects that are too long for the cluster state.
     pub(crate) content: Content,
     pub(crate) models: Models,
 }
 
-/// Minimum interval between two checks of a waiting request: many requests may wait while thousands
-/// of entries are applied per second.
+/// Minimum interval at which a waiting caller rechecks its session. Without it, every waiter would
+/// wake for each of the thousands of log entries that may be applied per second.
 const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(1);
-/// Field of an agent's metadata with its price.
+/// Metadata field in which an agent declares its price.
 const PRICE_FIELD: &str = "credits_per_1000_tokens";
 
 /// Progress of a session, according to this node's copy of the cluster state.
@@ -56,7 +56,7 @@ enum SessionProgress {
 
 impl SessionProgress {
     fn read(group: &RaftGroup, id: u64) -> Self {
-        let (progress, _) = group.read_local(|state| match state.sessions().get(id) {
+        let (progress, _revision) = group.read_local(|state| match state.sessions().get(id) {
             Some(session) if session.end.is_some() => Self::Ended,
             Some(_) => Self::Running,
             None if state.sessions().was_started(id) => Self::Evicted,
@@ -80,8 +80,9 @@ impl NodeHandle {
 }
 
 impl SessionClient {
-    /// Timeout for this node to apply the start of a session that another node proposed.
-    const FOLLOW_TIMEOUT: Duration = Duration::from_secs(2);
+    /// How long we wait for an unknown session to appear. It may have been started through another
+    /// node a moment ago, in a log entry that this node has not applied yet.
+    const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
     /// Returns the messaging interface.
     pub(crate) fn messages(&self) -> &Messages {
@@ -108,8 +109,8 @@ impl SessionClient {
     /// Returns a session once it has ended or `wait` elapses; `None` if no such session is
     /// retained.
     ///
-    /// Reads the local state, but waits for sessions that were started elsewhere before the
-    /// request.
+    /// This reads the local copy of the cluster state, which may lag. An unknown session is
+    /// therefore given a moment to appear, even if `wait` is zero.
     ///
     /// # Errors
     ///
@@ -127,7 +128,7 @@ impl SessionClient {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
             let deadline = match SessionProgress::read(&group, id) {
-                SessionProgress::NotStarted => started_at + wait.max(Self::FOLLOW_TIMEOUT),
+                SessionProgress::NotStarted => started_at + wait.max(Self::CATCH_UP_TIMEOUT),
                 SessionProgress::Running => started_at + wait,
                 SessionProgress::Ended => break,
                 SessionProgress::Evicted => return Ok(None),
@@ -136,6 +137,7 @@ impl SessionClient {
                 break;
             }
 
+            // Stop waiting at the deadline, or if the Raft group has closed.
             let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else { break };
 
             // The pause limits the rate of checks, but must not delay a result.
@@ -145,7 +147,7 @@ impl SessionClient {
         }
 
         let clock = group.raft_clock();
-        let (view, _) =
+        let (view, _revision) =
             group.read_local(|state| state.sessions().get(id).map(|session| session.view(clock)));
         Ok(view)
     }
@@ -157,10 +159,11 @@ impl SessionClient {
         blocking(&active_reservations(&self.consensus), &account, node, model).is_some()
     }
 
-    /// Returns the long subject of a session, with the node that stored it.
+    /// Returns the blob that holds a session's subject, and the node that stored it. Returns `None`
+    /// if the session is unknown, or its subject was short enough to need no blob.
     pub(crate) fn stored_subject(&self, id: u64) -> Option<(StoredSubject, NodeId)> {
         let group = self.consensus.group()?;
-        let (subject, _) = group.read_local(|state| {
+        let (subject, _revision) = group.read_local(|state| {
             let session = state.sessions().get(id)?;
             Some((session.plan.stored_subject?, session.by))
         });
@@ -176,7 +179,7 @@ impl SessionClient {
         let group = self.group()?;
         let clock = group.raft_clock();
 
-        let (rows, _) = group.read_local(|state| {
+        let (rows, _revision) = group.read_local(|state| {
             let sessions = state.sessions();
             sessions
                 .iter_running()
@@ -187,13 +190,14 @@ impl SessionClient {
         Ok(rows)
     }
 
-    /// Lists the records of all participants, by name.
+    /// Lists each participant's track record in past sessions, ordered by name.
     ///
     /// # Errors
     ///
     /// [`ProposeError::NoLeader`] if this node has no Raft group.
     pub fn participant_records(&self) -> Result<Vec<ParticipantRecordView>, ProposeError> {
-        let (records, _) = self.group()?.read_local(|state| state.sessions().history().views());
+        let (records, _revision) =
+            self.group()?.read_local(|state| state.sessions().history().views());
         Ok(records)
     }
 
@@ -229,8 +233,8 @@ impl SessionClient {
             .await
     }
 
-    /// Returns the prices that agents state in their metadata, as the option `prices` of a
-    /// protocol.
+    /// Returns the prices that the agents declare in their metadata, formatted for a protocol's
+    /// `prices` option: `alice=3, bob=5`.
     ///
     /// # Errors
     ///

@@ -34,8 +34,8 @@ pub struct TaskClient {
     settings: NodeSettings,
 }
 
-/// Minimum interval between two checks of a waiting request: thousands of entries may be applied
-/// per second.
+/// Minimum interval at which a waiting caller rechecks its tasks. Without it, the caller would wake
+/// for each of the thousands of log entries that may be applied per second.
 pub(super) const MIN_CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 impl NodeHandle {
@@ -56,7 +56,8 @@ impl TaskClient {
     ///
     /// # Errors
     ///
-    /// See [`ProposeError`]; after [`ProposeError::Unknown`] retry if each task has a key.
+    /// See [`ProposeError`]. After [`ProposeError::Unknown`] the tasks may have been accepted, so
+    /// retry only if each of them has an idempotency key.
     pub async fn submit(&self, tasks: Vec<NewTask>) -> Result<Vec<u64>, ProposeError> {
         let ids = self.propose(TaskCommand::Submit(tasks)).await?.ids();
         // The tasks are accepted even if this node does not apply them in time.
@@ -64,8 +65,8 @@ impl TaskClient {
         Ok(ids)
     }
 
-    /// Cancels tasks of this node, and tasks of other nodes if its role permits. Returns the tasks
-    /// that were open.
+    /// Cancels tasks, and returns those that had not ended yet. Tasks that another node submitted
+    /// can be cancelled only if this node's role permits it.
     ///
     /// # Errors
     ///
@@ -85,13 +86,14 @@ impl TaskClient {
 
         match self.propose(TaskCommand::Cancel(tasks)).await {
             Ok(response) => Ok(response.ids()),
-            // The first refusal is the more specific one.
+            // Report the first refusal, "not the submitter", which says more than "forbidden".
             Err(ProposeError::Forbidden) => Err(error),
             Err(other) => Err(other),
         }
     }
 
-    /// Cancels tasks that `session` of this node submitted. Returns the tasks that were open.
+    /// Like `cancel`, but only for tasks that one client of this node submitted. `session` is the
+    /// name under which that client submitted them.
     ///
     /// # Errors
     ///
@@ -105,7 +107,7 @@ impl TaskClient {
         Ok(self.propose(withdraw).await?.ids())
     }
 
-    /// Sets the strategy of a queue, or the default strategy.
+    /// Sets the strategy of a queue, or the default strategy if `queue` is `None`.
     ///
     /// # Errors
     ///
@@ -118,7 +120,8 @@ impl TaskClient {
         self.propose(TaskCommand::SetStrategy { queue, strategy }).await.map(drop)
     }
 
-    /// Returns a task; includes every task that any node accepted before the request.
+    /// Returns a task. If it was just submitted through another node, waits for this node to catch
+    /// up.
     ///
     /// # Errors
     ///
@@ -159,6 +162,7 @@ impl TaskClient {
                 break;
             }
 
+            // Stop waiting at the deadline, or if the Raft group has closed.
             let Ok(Ok(())) = timeout_at(deadline, revision.changed()).await else { break };
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
@@ -180,7 +184,8 @@ impl TaskClient {
         let mut view =
             self.read_tasks(|tasks, clock| tasks.balancer_view(clock, &candidates, self.limits()))?;
 
-        // The view saw only the remaining candidates, so it cannot name a reservation as the cause.
+        // We removed the reserved candidates before building the view, so it cannot know that a
+        // reservation is why these queues are stuck. Correct the reason.
         for queue in &mut view.queues {
             if queue.stuck.is_some() && blocked_names.contains(&queue.queue) {
                 queue.stuck = Some(Stuck::Reserved);
@@ -232,20 +237,22 @@ impl TaskClient {
 
     async fn propose(&self, command: TaskCommand) -> Result<TaskResponse, ProposeError> {
         let group = self.consensus.wait_for_group().await?;
-        match group.propose(command, None, PROPOSE_TIMEOUT).await? {
+        let idempotency_key = None;
+        match group.propose(command, idempotency_key, PROPOSE_TIMEOUT).await? {
             ApplyResponse::Tasks(response) => Ok(response),
             // Only a reused idempotency key could yield another response, and none is used here.
             _ => Err(ProposeError::Unknown),
         }
     }
 
-    /// Waits until the local state knows the tasks `ids`, if any node has accepted them.
+    /// Waits until this node has applied the submissions of those tasks in `ids` that exist.
     pub(super) async fn wait_until_known(&self, ids: &[u64]) -> Result<(), ProposeError> {
         let group = self.consensus.wait_for_group().await?;
         group.follow_tasks(ids).await
     }
 
-    /// Calls `read` with this node's copy of the tasks, and with their clock in nanoseconds.
+    /// Calls `read` with this node's copy of the tasks, and the current time in nanoseconds on the
+    /// clock that the tasks' timestamps use.
     pub(super) fn read_tasks<T>(
         &self,
         read: impl FnOnce(&Tasks, u64) -> T,

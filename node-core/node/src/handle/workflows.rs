@@ -54,7 +54,7 @@ impl TaskClient {
         };
 
         match self.change_workflow(WorkflowCommand::Cancel { name }, None).await {
-            // The first refusal is the more specific one.
+            // Report the first refusal, "not the starter", which says more than "forbidden".
             Err(ProposeError::Forbidden) => Err(error),
             result => result,
         }
@@ -77,19 +77,20 @@ impl TaskClient {
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             changes.mark_unchanged();
-            let (is_open, _) = group.read_local(|state| {
+            let (is_open, _revision) = group.read_local(|state| {
                 state.workflows().get(name).is_some_and(|workflow| !workflow.is_over())
             });
             if !is_open {
                 break;
             }
 
+            // Stop waiting at the deadline, or if the Raft group has closed.
             let Ok(Ok(())) = timeout_at(deadline, changes.changed()).await else { break };
             sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
 
         let clock = group.raft_clock();
-        let (view, _) = group.read_local(|state| {
+        let (view, _revision) = group.read_local(|state| {
             state.workflows().get(name).map(|workflow| workflow.view(clock, state.tasks()))
         });
         Ok(view)
@@ -104,7 +105,7 @@ impl TaskClient {
         let group = self.consensus.group().ok_or(ProposeError::NoLeader)?;
         let clock = group.raft_clock();
 
-        let (rows, _) = group.read_local(|state| {
+        let (rows, _revision) = group.read_local(|state| {
             state.workflows().iter().map(|workflow| workflow.row(clock, state.tasks())).collect()
         });
         Ok(rows)

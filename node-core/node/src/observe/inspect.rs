@@ -1,8 +1,9 @@
 //! Details that only one node knows: its links, its log, and the calls and states of its agents.
 //!
 //! These details are not replicated, so a node queries the member that has them when a person wants
-//! to see them. Each query states the role that the asking member needs. A *project* is an agent
-//! that consists of containers, its *services*.
+//! to see them. Each query states the role that the asking member needs. A *link* is the connection
+//! to another member. A *project* is an agent made from a compose file, and its *services* are the
+//! containers in that file.
 
 use std::{future::ready, time::Duration};
 
@@ -36,13 +37,15 @@ pub(crate) struct NodeLogQuery {
     pub(crate) search: String,
 }
 
-/// Query for the calls of each method of an agent; none if the node does not run the agent.
+/// Query for an agent's call statistics, per method. The response is empty if the node does not run
+/// the agent.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct MethodsQuery {
     pub(crate) agent: Name,
 }
 
-/// Query for the status of each service of a project; none if the node does not run the project.
+/// Query for the status of a project's services. The response is empty if the node does not run the
+/// project.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ServicesQuery {
     pub(crate) agent: Name,
@@ -55,7 +58,7 @@ pub(crate) struct StateQuery {
     pub(crate) agent: Name,
 }
 
-/// Query whether a member knows of the removal of `node`.
+/// Asks a member whether it has learned that `node` was removed from the cluster.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RemovalQuery {
     pub(crate) node: NodeId,
@@ -106,7 +109,7 @@ impl PeerQuery for StateQuery {
     type Response = Option<AgentStateText>;
 }
 
-/// Answers the queries of this module.
+/// Registers the handlers that answer these queries on this node.
 pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     let requests = base.requests.clone();
     rpc.register(move |_, LinksQuery| links(requests.clone()));
@@ -203,8 +206,8 @@ impl AgentStateText {
     pub const MAX_STATE: usize = 1 << 20;
     /// Maximum length of the text in bytes: some thousand lines.
     pub const MAX_TEXT: usize = 64 << 10;
-    /// Parts of the names of fields whose values are masked.
-    const SECRETS: [&str; 4] = ["password", "secret", "token", "key"];
+    /// A field's value is masked if the field's name contains one of these words.
+    const SECRET_WORDS: [&str; 4] = ["password", "secret", "token", "key"];
     const MASK: &str = "***";
 
     fn new(state: &AgentState) -> Self {
@@ -233,7 +236,7 @@ fn mask(value: &mut Value) {
         Value::Object(fields) => {
             for (name, value) in fields {
                 let name = name.to_lowercase();
-                if AgentStateText::SECRETS.iter().any(|part| name.contains(part)) {
+                if AgentStateText::SECRET_WORDS.iter().any(|part| name.contains(part)) {
                     *value = Value::from(AgentStateText::MASK);
                 } else {
                     mask(value);
@@ -244,7 +247,7 @@ fn mask(value: &mut Value) {
     }
 }
 
-/// Returns the calls of each method of an agent on this node.
+/// Returns the call statistics for each method of a local agent.
 fn methods(host: &Host, name: &Name) -> Vec<MethodProfile> {
     host.methods(name)
         .into_iter()
@@ -266,8 +269,8 @@ fn services(host: &Host, name: &Name) -> Vec<ServiceView> {
 
 /// Returns the state of an agent on this node; `None` if the agent exports none, or not in time.
 async fn state(host: &Host, name: &Name) -> Option<AgentStateText> {
-    /// Short, because a person waits for the response. An agent responds only after the message in
-    /// progress.
+    /// An agent exports its state only after it has finished its current message, which may take
+    /// long. A person is waiting, so we give up early.
     const TIMEOUT: Duration = Duration::from_secs(1);
 
     match timeout(TIMEOUT, host.state(name)).await {

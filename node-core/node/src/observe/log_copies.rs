@@ -1,8 +1,8 @@
 //! Replication of agents' logs: once a second, new lines go to one other member.
 //!
-//! After the loss of a node, the last lines of its agents can therefore still be read. Rendezvous
-//! hashing selects this member, the *keeper*, for each agent among the members that the agent's
-//! owner trusts.
+//! After the loss of a node, the last lines of its agents can therefore still be read. The member
+//! that stores the copy is the log's *keeper*. It is chosen for each agent by rendezvous hashing,
+//! among the members that the agent's owner trusts.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -21,14 +21,14 @@ use crate::{
 
 /// Replication interval. The loss of a node loses at most the lines of one interval.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum length of an agent's lines per interval, in bytes: hundreds of lines. Earlier lines are
-/// skipped.
+/// Maximum number of bytes copied per agent and interval, enough for hundreds of lines. If an agent
+/// writes more, only its newest lines are copied.
 const MAX_AGENT_LEN: usize = 64 << 10;
-/// Maximum length of all lines per interval, in bytes. It leaves room in the queue for calls to
-/// agents.
+/// Maximum number of bytes copied per interval for all agents together. Logs share the send queue
+/// with calls to agents, and must not crowd them out.
 const MAX_LEN: usize = 4 << 20;
-/// Intervals between two reviews of the keepers of logs without new lines. A review takes the event
-/// loop some milliseconds for 10,000 agents.
+/// Once in this many intervals, we check whether logs without new lines have a new keeper. We don't
+/// check every time, because for 10,000 agents that blocks the event loop for some milliseconds.
 const REVIEW_INTERVALS: u32 = 5;
 /// Intervals between two searches for logs of removed agents: an hour.
 const CLEANUP_INTERVALS: u32 = 3_600;
@@ -45,7 +45,8 @@ struct LogCopier {
 #[derive(Debug)]
 struct CopyProgress {
     keeper: NodeId,
-    /// Sequence number and repeat count of the last line that was sent to the keeper.
+    /// Sequence number and repeat count of the last line that was sent to the keeper. The count is
+    /// needed because a repeated line is not appended again, only counted.
     last_line: (u64, u32),
 }
 
@@ -65,7 +66,8 @@ async fn run(base: Base, rpc: NodeRpc) {
             if !ticks.next().await {
                 return;
             }
-            copier.copy(&requests, interval.is_multiple_of(REVIEW_INTERVALS)).await;
+            let include_idle = interval.is_multiple_of(REVIEW_INTERVALS);
+            copier.copy(&requests, include_idle).await;
         }
 
         let Ok(agents) = requests.read(agent_names).await else { return };
@@ -90,14 +92,14 @@ fn find_keepers(node: &Node, agents: Vec<Name>) -> Vec<(Name, NodeId)> {
 }
 
 impl LogCopier {
-    /// Sends the new lines of each agent to the member that stores its replica. With `reviews_all`,
-    /// the agents without new lines are checked for a new keeper, too.
-    async fn copy(&mut self, requests: &RequestQueue, reviews_all: bool) {
+    /// Sends each agent's new lines to its keeper. With `include_idle`, agents without new lines
+    /// are handled too, in case their keeper has changed.
+    async fn copy(&mut self, requests: &RequestQueue, include_idle: bool) {
         let mut agents = self.host.logs().agents();
         let fair_share = MAX_LEN / agents.len().max(1);
         let max_len = fair_share.min(MAX_AGENT_LEN);
 
-        if !reviews_all {
+        if !include_idle {
             agents.retain(|name| self.has_new_lines(name));
         }
         if agents.is_empty() {
@@ -118,7 +120,7 @@ impl LogCopier {
             let lines = self.host.logs().after(&name, last_sent);
             let Some(newest) = lines.last() else { continue };
 
-            // Without a success the progress stays, so that the lines are sent again.
+            // Advance only on success, so that otherwise the same lines are sent again next time.
             let last_line = (newest.seq, newest.times);
             if self.rpc.copy_logs(keeper, &name, lines, max_len) {
                 self.copied.insert(name, CopyProgress { keeper, last_line });
@@ -133,7 +135,8 @@ impl LogCopier {
         }
     }
 
-    /// Deletes logs of agents outside `agents`, a day after their last line.
+    /// Deletes the logs of removed agents, a day after their last line. `agents` are those that
+    /// still exist.
     async fn delete_orphaned_logs(&mut self, agents: BTreeSet<Name>, now: covey_types::Wall) {
         self.copied.retain(|name, _| agents.contains(name));
 

@@ -26,7 +26,7 @@ use crate::{NodeHandle, Views, work::retirement::request_revocation};
 pub struct RetirementView {
     /// Agents that run on the member.
     pub agents: Vec<Name>,
-    /// Agents, also stopped and removed, with snapshots that no other member stores.
+    /// Agents with snapshots that no other member stores, including stopped and removed agents.
     pub data: Vec<Name>,
     /// Number of these snapshots.
     pub snapshots: usize,
@@ -86,13 +86,13 @@ pub(crate) async fn preview(
         .map(|agent| agent.id.clone())
         .collect();
     let mut view = RetirementView { agents, data: Vec::new(), snapshots: 0, obstacles: Vec::new() };
-    if let Some(text) = unavailability(member, &views) {
+    if let Some(text) = unavailable_reason(member, &views) {
         view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Computer, text));
         return Ok(view);
     }
 
     view.obstacles.extend(stranded_agents(handle, id, view.agents.clone()).await?);
-    view.obstacles.extend(bound_work(handle, member, &views).await?);
+    view.obstacles.extend(immovable_work(handle, member, &views).await?);
 
     for sole in last_copies::sole_snapshots(handle, id).await? {
         if !sole.has_keeper() {
@@ -104,14 +104,18 @@ pub(crate) async fn preview(
         view.data.push(sole.agent);
     }
 
-    // A missing response is ignored here, because it fails the retirement at a later step.
+    // Files that snapshots exclude cannot be copied, so the user has to deal with them. If the
+    // member does not answer, the preview omits them; `evacuate` asks again, and fails without an
+    // answer.
     view.obstacles.extend(last_copies::stashes(handle, id).await.unwrap_or_default());
 
     let group = handle.primitives().wait_for_group().await?;
     view.obstacles.extend(group.read_tasks(|state| bound_schedules(state, member)));
 
     if other_admin(&views, id).is_none() {
-        let text = "No other computer that is on has the role Admin".to_owned();
+        let text = "No other computer that is on has the role Admin: turn on an admin, or give \
+            another computer that role"
+            .to_owned();
         view.obstacles.push(RetirementObstacle::new(RetirementObstacleKind::Admin, text));
     }
 
@@ -125,7 +129,7 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
 
     drain::move_agents(handle, node, agents).await?;
 
-    // A pin to a removed member would show as a preference that can never be met.
+    // Clear the agents' preference for this member, which could never be met once it is gone.
     let views = handle.view_now().await?;
     for agent in &views.agents {
         if agent.pin == Some(node) {
@@ -134,7 +138,8 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
     }
 
     last_copies::evacuate(handle, node).await?;
-    precondition::check(handle, Operation::Retire(node), false).await?;
+    let force = false;
+    precondition::check(handle, Operation::Retire(node), force).await?;
 
     // The steps above may take an hour, in which agents and schedules can appear.
     let rest = preview(handle, node).await?;
@@ -160,7 +165,8 @@ async fn remove_other(handle: &NodeHandle, member: NodeId) -> Result<(), RetireE
         return Ok(());
     }
 
-    // An admin that stays may be retiring this node at the same time.
+    // Two admins may be retiring each other at the same time, each relying on the other to keep the
+    // data. So an admin that has not agreed to leave is never revoked.
     if handle.read(move |node| node.role_of(member) == Some(Role::Admin)).await? {
         let risk = "The computer did not confirm, and may be retiring this one".to_owned();
         return Err(RetireError::DataAtRisk { risks: vec![risk] });
@@ -188,7 +194,7 @@ fn refuse_obstacles(obstacles: Vec<RetirementObstacle>) -> Result<(), RetireErro
 }
 
 /// Returns the reason why a member cannot pass on its agents and snapshots.
-fn unavailability(member: &NodeView, views: &Views) -> Option<String> {
+fn unavailable_reason(member: &NodeView, views: &Views) -> Option<String> {
     let name = &member.name;
     if views.nodes.len() == 1 {
         Some(format!("{name} is the only computer of this cluster"))
@@ -231,8 +237,10 @@ async fn stranded_agents(
     Ok(obstacles)
 }
 
-/// Returns the stopped agents that run only on a member, and the results that it cannot pass on.
-async fn bound_work(
+/// Returns obstacles for two things that a retirement cannot move: stopped agents that may run only
+/// on `member`, and job results. Results are copied to the node that runs the retirement, which
+/// does not help if that node is `member` itself.
+async fn immovable_work(
     handle: &NodeHandle,
     member: &NodeView,
     views: &Views,

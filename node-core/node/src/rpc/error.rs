@@ -44,7 +44,7 @@ pub enum AgentCallError {
     #[error(transparent)]
     Guarded(#[from] Box<call_limits::GuardError>),
     /// The role of this node does not allow calls.
-    #[error("the role of this node does not allow calls")]
+    #[error("the role of this computer does not allow calls")]
     Refused,
     /// The parameters are too long. The call was not executed.
     #[error("the parameters exceed the limit of {MAX_BODY_LEN} bytes")]
@@ -71,7 +71,7 @@ pub enum AgentCallError {
     #[error("a key has 1 to {} bytes", super::RpcCall::MAX_KEY_LEN)]
     BadKey,
     /// This node stopped.
-    #[error("this node stopped")]
+    #[error("Covey has stopped on this computer")]
     NodeStopped,
 }
 

@@ -30,8 +30,8 @@ const LOG_LINE_OVERHEAD: usize = 64;
 static READ_PERMITS: Semaphore = Semaphore::const_new(4);
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
-    /// Returns the newest log lines of an agent that `node` has, oldest first. Without the filter
-    /// `stored`, these are the lines in memory; with it, the matching lines of all that are stored.
+    /// Fetches an agent's newest log lines from `node`, oldest first. If `stored` has a filter, the
+    /// node searches its whole stored log; otherwise it returns only the lines in its memory.
     pub(crate) async fn logs(
         &self,
         node: NodeId,
@@ -58,6 +58,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 Some(error) => Err(error),
                 None => Err(AgentCallError::Unknown { name: name.clone() }),
             },
+            // A response of the wrong kind counts as a lost response.
             Ok(PeerResponse::Value(..)) => Err(AgentCallError::Lost { node }),
             Err(FailedAttempt::Permanent(error)) => Err(error),
             Err(FailedAttempt::Undelivered(_)) => {
@@ -91,7 +92,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         stored: Option<LogFilter>,
     ) {
         let link = self.link(from);
-        let Some(permit) = link.admit(0) else { return self.refuse(from, id, RpcFault::Busy) };
+        let params_len = 0;
+        let Some(permit) = link.admit(params_len) else {
+            return self.refuse(from, id, RpcFault::Busy);
+        };
 
         let rpc = self.clone();
         self.spawn(async move {

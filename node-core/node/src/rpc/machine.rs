@@ -1,9 +1,9 @@
-//! Calling side of agent messages, and updates of routes and peers by the driver.
+//! The `Rpc` type and its calling side. The module `serve` has the side that answers peers.
 //!
 //! A call first passes the *guard*, which applies this node's rate limits and circuit breakers. It
 //! then follows the *route* of the agent, the node and instance behind its name, and is sent again
 //! on a new route for as long as no agent has received it. The *driver*, the event loop of the
-//! node, keeps the routes and the roles up to date. The *fabric* is the network of the members.
+//! node, keeps the routes and the roles up to date.
 
 use std::{
     collections::BTreeMap,
@@ -35,7 +35,7 @@ use super::{
     frame::{self, FrameHead},
     link::{PeerLink, PeerResponse},
     queries::QueryHandler,
-    serve::CallLimits,
+    serve::CallTimeouts,
     window::KeyWindow,
 };
 use crate::{base::handlers::Handlers, call_limits::Guard};
@@ -63,7 +63,7 @@ pub(super) struct RpcShared<A, W> {
     links: RwLock<BTreeMap<NodeId, Arc<PeerLink>>>,
     /// Guard that outgoing calls pass.
     pub(super) guard: Guard,
-    /// Roles of this node and of the members admitted to the fabric.
+    /// Roles of this node and of the other members.
     roles: watch::Sender<BTreeMap<NodeId, Role>>,
     /// Queue to the driver, for callers that wait for a route.
     route_requests: mpsc::Sender<RouteRequest>,
@@ -197,8 +197,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         }
     }
 
-    /// Publishes a state change of the circuit breaker for an agent to all peers. A peer that
-    /// misses the change opens its breaker by the failures of its own calls.
+    /// Tells all peers that an agent's circuit breaker has changed state. This is best effort: a
+    /// peer that misses the message opens its own breaker once its own calls fail.
     fn publish_breaker_change(&self, name: &Name, change: Option<BreakerChange>) {
         let Some(change) = change else { return };
 
@@ -242,7 +242,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         closed_names
     }
 
-    /// Returns the other members admitted to the fabric.
+    /// Returns the other members to which this node has a link, whether or not they are connected.
     pub(crate) fn peers(&self) -> Vec<NodeId> {
         let links = self.shared.links.read();
         links.keys().copied().filter(|peer| *peer != self.shared.id).collect()
@@ -286,10 +286,10 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<SignedValue, FailedAttempt> {
         let Route { node, epoch, token: _ } = route;
         let name = &call.name;
-        let limits = CallLimits { until: deadline, handling: call.handling_timeout };
+        let timeouts = CallTimeouts { until: deadline, handling: call.handling_timeout };
 
         let result = if node == self.shared.id {
-            let delivered = self.deliver_message(name, epoch, call.into(), limits).await;
+            let delivered = self.deliver_message(name, epoch, call.into(), timeouts).await;
             delivered.map(|value| SignedValue { value, signature: None })
         } else {
             // With a handling timeout, the agent's node enforces both timeouts and reports a fault.
@@ -303,6 +303,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             match self.request(node, name, head, &call.params, response_deadline).await? {
                 PeerResponse::Value(value, signature) => Ok(SignedValue { value, signature }),
                 PeerResponse::Fault(fault) => Err(fault),
+                // A response of the wrong kind counts as a lost response.
                 PeerResponse::Lines(_) => {
                     return Err(FailedAttempt::Permanent(AgentCallError::Lost { node }));
                 }
@@ -334,7 +335,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             Ok(()) => {}
             Err(UnsentReason::Busy) => return Err(busy()),
             Err(UnsentReason::NotConnected) => {
-                // If the route has changed meanwhile, the new route has not been tried yet.
+                // Report the route as failed only if it still leads to `node`. If it has changed
+                // meanwhile, the new route deserves an attempt.
                 let previous = match self.shared.routes.get(name) {
                     Some(route) if route.node == node => PreviousAttempt::NotConnected(route),
                     _ => PreviousAttempt::Nothing,
@@ -401,7 +403,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         self.shared.roles.borrow().get(&node).copied()
     }
 
-    /// Returns the roles of the members, with their later changes.
+    /// Subscribes to the roles of the members.
     pub(crate) fn roles(&self) -> watch::Receiver<BTreeMap<NodeId, Role>> {
         self.shared.roles.subscribe()
     }
@@ -424,7 +426,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         self.link(peer).fail_pending();
     }
 
-    /// Fails all pending requests to every peer after the end of the fabric.
+    /// Fails all pending requests to every peer, because the members' network has shut down.
     pub(crate) fn fail_pending(&self) {
         let links = self.shared.links.read();
         for link in links.values() {
@@ -443,9 +445,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             .filter(|(_, role)| **role >= Role::Worker)
             .map(|(node, _)| *node)
             .collect();
+        // Without a Raft majority, these nodes split each cluster-wide rate limit among themselves.
         self.shared.guard.set_parties(callers.len());
 
-        // With a link, a member counts among the `peers` even before its first message.
+        // Create the missing links now. `peers` lists the members that have a link, and must
+        // include those with which no message has been exchanged yet.
         let mut links = self.shared.links.write();
         for peer in callers {
             links.entry(peer).or_default();
@@ -480,6 +484,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         Arc::clone(links.entry(peer).or_default())
     }
 
+    /// Queues a frame for a peer, without waiting for its delivery.
     pub(super) fn send(&self, to: NodeId, frame: Bytes) -> Result<(), UnsentReason> {
         self.shared.transport.send(to, frame)
     }

@@ -44,9 +44,11 @@ pub(crate) struct RoundTrip {
     pub(crate) elapsed: Duration,
 }
 
-/// Decodes a query of a member, and returns the future of the encoded response.
-pub(super) type QueryHandler =
-    dyn Fn(NodeId, &[u8]) -> Option<BoxFuture<'static, Option<Vec<u8>>>> + Send + Sync;
+/// Future of an encoded response; yields `None` if the handler refuses the query.
+type ResponseFuture = BoxFuture<'static, Option<Vec<u8>>>;
+
+/// Decodes a member's query and begins to answer it. Returns `None` if the query is malformed.
+pub(super) type QueryHandler = dyn Fn(NodeId, &[u8]) -> Option<ResponseFuture> + Send + Sync;
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// Registers the handler for queries of the type `Q`. The handler also gets the id of the

@@ -2,7 +2,7 @@
 //!
 //! The transport passes all frames of a peer to `Rpc::deliver`. A frame is usually a request, which
 //! this node serves and answers, or the response to one of this node's own requests. A request
-//! needs a permit of the peer's link, which bounds the work that one peer can cause here.
+//! needs a permit from the `PeerLink`, which bounds the work that one peer can cause here.
 
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -47,7 +47,7 @@ struct ServedCall {
     name: Name,
     epoch: Epoch,
     message: AgentMessage,
-    limits: CallLimits,
+    timeouts: CallTimeouts,
     signed: bool,
     /// Counts the call against the limits of its link until the response is sent.
     _permit: AdmittedCall,
@@ -55,7 +55,7 @@ struct ServedCall {
 
 /// Timeouts of a call.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct CallLimits {
+pub(super) struct CallTimeouts {
     /// Deadline for the response. If `handling` is set, the deadline for the agent to begin the
     /// call.
     pub(super) until: Instant,
@@ -67,10 +67,10 @@ pub(super) struct CallLimits {
 /// its end, so that a retry with the same key can wait for its result.
 const KEYED_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Pause before another attempt on a full link: roughly the time in which a full queue drains.
-const FULL_LINK_PAUSE: Duration = Duration::from_millis(2);
+/// Pause before another attempt if a peer's send queue is full: roughly the time it takes to drain.
+const FULL_QUEUE_PAUSE: Duration = Duration::from_millis(2);
 
-/// Minimum time for which the sending of a response is retried on a full link.
+/// Minimum time for which a response is retried while the peer's send queue is full.
 pub(super) const RESPONSE_SEND_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl<A: Agents, W: FrameTransport> Rpc<A, W> {
@@ -94,7 +94,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     ) -> Result<(), Box<dyn std::error::Error>> {
         let (head, body) = frame::decode(frame)?;
 
-        // Replicated log lines do not count as messages of agents.
+        // `deliver` has counted this frame, but copies of logs are not messages of agents.
         if matches!(head, FrameHead::LogCopies { .. }) {
             link.received.fetch_sub(1, Ordering::Relaxed);
         }
@@ -105,12 +105,18 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
         match head {
             FrameHead::Call { id, name, epoch, method, left_ms } => {
+                // The short form of a call leaves all options at their defaults.
+                let key = None;
+                let expects_response = true;
+                let priority = TaskPriority::default();
+                let trace = None;
+
                 let call = IncomingCall {
                     from,
                     id,
                     name: name.parse()?,
                     epoch,
-                    message: new_message(method, None, &body, true, TaskPriority::default(), None),
+                    message: new_message(method, key, &body, expects_response, priority, trace),
                     signed: false,
                     left_ms,
                     handling_ms: None,
@@ -192,8 +198,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
         let until = Instant::now() + Duration::from_millis(left_ms.into());
         let handling = handling_ms.map(|ms| Duration::from_millis(ms.into()));
-        let limits = CallLimits { until, handling };
-        let served_call = ServedCall { from, id, name, epoch, message, limits, signed, _permit };
+        let timeouts = CallTimeouts { until, handling };
+        let served_call = ServedCall { from, id, name, epoch, message, timeouts, signed, _permit };
         self.poll_or_spawn(self.clone().serve(served_call));
     }
 
@@ -201,6 +207,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
     /// task.
     fn poll_or_spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         let mut work = Box::pin(work);
+        // A no-op waker is safe here: the spawned task polls the work again, with a real waker.
         let mut context = Context::from_waker(Waker::noop());
         if work.as_mut().poll(&mut context).is_pending() {
             self.spawn(work);
@@ -209,11 +216,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
 
     /// Delivers an admitted call to its agent, and sends the response to the caller.
     async fn serve(self, call: ServedCall) {
-        let ServedCall { from, id, name, epoch, message, limits, signed, _permit } = call;
+        let ServedCall { from, id, name, epoch, message, timeouts, signed, _permit } = call;
 
         // The signature covers the idempotency key, so only a call with a key gets one.
         let key_to_sign = if signed { message.key.clone() } else { None };
-        let result = match self.deliver_message(&name, epoch, message, limits).await {
+        let result = match self.deliver_message(&name, epoch, message, timeouts).await {
             Ok(value) if value.len() > MAX_BODY_LEN => Err(RpcFault::TooBig),
             result => result,
         };
@@ -229,7 +236,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         };
         let Some(frame) = frame else { return };
 
-        let send_deadline = limits.until.max(Instant::now() + RESPONSE_SEND_TIMEOUT);
+        let send_deadline = timeouts.until.max(Instant::now() + RESPONSE_SEND_TIMEOUT);
         self.send_response(from, frame, send_deadline).await;
     }
 
@@ -240,11 +247,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         name: &Name,
         epoch: Epoch,
         message: AgentMessage,
-        limits: CallLimits,
+        timeouts: CallTimeouts,
     ) -> Result<Bytes, RpcFault> {
         let Some(key) = message.key.clone() else {
-            let response = self.shared.agents.call((name, epoch), message, limits.until);
-            return timeout_at(limits.until, response).await.unwrap_or(Err(RpcFault::TimedOut));
+            let response = self.shared.agents.call((name, epoch), message, timeouts.until);
+            return timeout_at(timeouts.until, response).await.unwrap_or(Err(RpcFault::TimedOut));
         };
 
         let progress = match self.shared.window.enter(name, &key, &message) {
@@ -252,13 +259,13 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
             KeyAdmission::Retry(progress) => progress,
             KeyAdmission::First(execution, progress) => {
                 let work =
-                    self.clone().execute_keyed(execution, name.clone(), epoch, message, limits);
+                    self.clone().execute_keyed(execution, name.clone(), epoch, message, timeouts);
                 self.poll_or_spawn(work);
                 progress
             }
         };
 
-        wait_for_result(progress, limits).await
+        wait_for_result(progress, timeouts).await
     }
 
     /// Executes the first call under a key, even after its caller has given up.
@@ -268,11 +275,11 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         name: Name,
         epoch: Epoch,
         message: AgentMessage,
-        limits: CallLimits,
+        timeouts: CallTimeouts,
     ) {
-        let until = match limits.handling {
-            Some(_) => limits.until,
-            None => limits.until.max(Instant::now() + KEYED_TIMEOUT),
+        let until = match timeouts.handling {
+            Some(_) => timeouts.until,
+            None => timeouts.until.max(Instant::now() + KEYED_TIMEOUT),
         };
 
         let message = AgentMessage { begun: Some(execution.begun.clone()), ..message };
@@ -280,8 +287,8 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         execution.finish(result);
     }
 
-    /// Rejects a request. On a full link the rejection may be lost; the peer's deadline then ends
-    /// the call.
+    /// Rejects a request. If the send queue is full, the rejection is dropped, and the peer's call
+    /// times out instead.
     pub(super) fn refuse(&self, to: NodeId, id: u64, fault: RpcFault) {
         let frame = frame::encode(&FrameHead::Fault { id, fault }, &[]);
         let is_sent = frame.is_some_and(|frame| self.send(to, frame).is_ok());
@@ -306,6 +313,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                 Some(response) if response.len() <= MAX_BODY_LEN => {
                     frame::encode(&FrameHead::Value { id, signature: None }, response)
                 }
+                // The sender of a query treats all faults alike, so the kind does not matter.
                 _ => frame::encode(&FrameHead::Fault { id, fault: RpcFault::NotHere }, &[]),
             };
 
@@ -316,7 +324,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
         });
     }
 
-    /// Sends a response; retries on a full link until `until`.
+    /// Sends a response. While the peer's send queue is full, retries until `until`.
     pub(super) async fn send_response(&self, to: NodeId, frame: Bytes, until: Instant) {
         loop {
             match self.send(to, frame.clone()) {
@@ -324,7 +332,7 @@ impl<A: Agents, W: FrameTransport> Rpc<A, W> {
                     self.link(to).sent.fetch_add(1, Ordering::Relaxed);
                     return;
                 }
-                Err(UnsentReason::Busy) if Instant::now() < until => sleep(FULL_LINK_PAUSE).await,
+                Err(UnsentReason::Busy) if Instant::now() < until => sleep(FULL_QUEUE_PAUSE).await,
                 Err(unsent) => {
                     tracing::debug!(peer = ?to, ?unsent, "answer not sent");
                     return;
@@ -356,10 +364,13 @@ fn new_message(
 }
 
 /// Waits for the result of a call with a key, within the timeouts.
-async fn wait_for_result(progress: KeyedProgress, limits: CallLimits) -> Result<Bytes, RpcFault> {
+async fn wait_for_result(
+    progress: KeyedProgress,
+    timeouts: CallTimeouts,
+) -> Result<Bytes, RpcFault> {
     let KeyedProgress { mut begun, mut result } = progress;
-    let until = match limits.handling {
-        None => limits.until,
+    let until = match timeouts.handling {
+        None => timeouts.until,
         Some(handling) => {
             // This wait needs no timeout: `execute_keyed` ends at the deadline if the agent has not
             // begun, and dropping its `KeyedExecution` sets `begun`.

@@ -27,13 +27,15 @@ const MAX_RESPONSES_LEN: usize = 64 << 20;
 /// Retention of a response: callers retry for some minutes at most.
 const RESPONSE_TTL: Duration = Duration::from_mins(10);
 
+/// Result of a call; `None` until the call ends.
+type PendingResult = Option<Result<Bytes, RpcFault>>;
+
 /// Progress of a call.
 #[derive(Clone, Debug)]
 pub(super) struct KeyedProgress {
     /// Set once the agent has begun the call, or the call is over.
     pub(super) begun: watch::Receiver<bool>,
-    /// `None` until the call ends.
-    pub(super) result: watch::Receiver<Option<Result<Bytes, RpcFault>>>,
+    pub(super) result: watch::Receiver<PendingResult>,
 }
 
 /// Identity of a call. Each agent has its own space of idempotency keys.
@@ -43,7 +45,8 @@ struct KeyedCallId {
     key: Arc<str>,
 }
 
-/// Idempotency keys of the calls in progress, and of those whose response is stored.
+/// Sliding window of recent idempotency keys: those of the calls in progress, and of the calls
+/// whose response is still stored.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyWindow(Arc<Mutex<KeyState>>);
 
@@ -72,7 +75,7 @@ struct KeyEntry {
     progress: KeyedProgress,
 }
 
-/// Stored response on the way to the next node of an agent.
+/// Stored response, in the form in which it is sent to an agent's new node.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StoredResponse {
     pub(super) key: String,
@@ -110,7 +113,7 @@ pub(super) enum KeyAdmission {
 pub(super) struct KeyedExecution {
     window: KeyWindow,
     id: KeyedCallId,
-    result: watch::Sender<Option<Result<Bytes, RpcFault>>>,
+    result: watch::Sender<PendingResult>,
     /// Set when the agent begins the call.
     pub(super) begun: watch::Sender<bool>,
     /// `true` once the response is stored in the window.
@@ -158,8 +161,8 @@ impl KeyWindow {
         KeyAdmission::First(execution, progress)
     }
 
-    /// Returns the next page of a suspended agent's responses, ordered by key. The page begins
-    /// behind the key `after`, and fits into a frame.
+    /// Returns one page of responses of an agent that is suspended for a move, ordered by key. The
+    /// page begins after the key `after`, and fits into a frame.
     ///
     /// A response that is too big for a frame becomes [`RpcFault::TooBig`], so that its call is not
     /// executed again.
@@ -213,6 +216,7 @@ impl KeyWindow {
     pub(super) fn import(&self, name: &Name, response: StoredResponse) {
         let StoredResponse { key, digest, value, fault } = response;
         let id = KeyedCallId { agent: name.clone(), key: key.into() };
+        // Treat the response as a call that finishes at once, which stores it like any other.
         let KeyAdmission::First(execution, _) = self.admit(id, digest.into()) else { return };
 
         match fault {
@@ -265,7 +269,8 @@ impl Drop for KeyedExecution {
         // Wakes the callers that still wait for the agent to begin.
         self.begun.send_replace(true);
 
-        // After `finish` has released the key, the entry may already belong to a retry.
+        // Release the key only if `finish` never ran. Otherwise `finish` has either stored the
+        // response, or released the key itself, and the entry may now belong to a retry.
         let is_unfinished = !self.is_stored && self.result.borrow().is_none();
         if is_unfinished {
             self.window.0.lock().calls.remove(&self.id);

@@ -1,9 +1,9 @@
 //! MCP (Model Context Protocol) servers of the cluster: requests to them, and lists of their tools,
 //! resources and prompts.
 //!
-//! Each node follows all servers and caches their lists, which stay complete while a server starts,
-//! moves or is lost. Messages pass unchanged, except for their ids: a node does not interpret
-//! tools.
+//! Each node caches the lists of all servers (see `refresh`), so a client still sees a server's
+//! tools while that server starts, moves or is down. A node does not interpret tools: it forwards
+//! messages unchanged, except for their ids.
 
 mod refresh;
 mod scope;
@@ -40,7 +40,7 @@ pub(crate) struct McpServers {
     instructions: Arc<Mutex<BTreeMap<Name, String>>>,
 }
 
-/// Keys of the assistants that connect to this node by HTTP.
+/// API keys of the assistants (MCP clients, such as chat applications) that connect by HTTP.
 pub(crate) type McpKeys = KeyFile<McpScope>;
 /// Key of an assistant.
 pub(crate) type McpKey = ClientKey<McpScope>;
@@ -49,7 +49,7 @@ impl KeyScope for McpScope {
     const HOLDER: &'static str = "assistant";
 }
 
-/// Lists of each server.
+/// Cached tools, prompts and resources of each server, by the name of the server's agent.
 pub(crate) type ServerLists = BTreeMap<Name, Arc<BTreeMap<McpList, Vec<McpEntry>>>>;
 /// Entry of a list: a JSON object, as text.
 pub(crate) type McpEntry = String;
@@ -75,7 +75,7 @@ pub struct McpError {
 /// Result of a request, as JSON.
 pub(crate) type McpResult = Result<Box<RawValue>, McpError>;
 
-/// Members of a JSON-RPC response; both are absent in a notification.
+/// Fields of a JSON-RPC response; both are absent in a notification.
 #[derive(Deserialize)]
 struct McpResponseFields {
     result: Option<Box<RawValue>>,
@@ -117,8 +117,8 @@ impl McpServers {
         counts
     }
 
-    /// Sends the request of a client like [`Self::send`], and counts it with the HTTP status that
-    /// corresponds to its result.
+    /// Sends a client's request like [`Self::send`], and counts it in the gateway's traffic
+    /// metrics. The metrics are kept by HTTP status, so the result is mapped to the closest status.
     pub(crate) async fn request(
         &self,
         agent: &Name,
@@ -142,9 +142,9 @@ impl McpServers {
     /// Sends a request to the server of an agent, and the server's progress notifications to
     /// `notifications`.
     ///
-    /// Waits for a server that is moving or restarting. A request that is lost with its server is
-    /// retried, except for a tool call that the server may have received, which may have side
-    /// effects.
+    /// Waits for a server that is moving or restarting. If the server goes down before it responds,
+    /// the request is retried. The exception is a tool call that may have reached the server: tools
+    /// can have side effects, so the call must not run twice.
     async fn send(
         &self,
         agent: &Name,
@@ -161,7 +161,7 @@ impl McpServers {
         ]);
 
         'attempts: for _ in 0..MAX_ATTEMPTS {
-            let Some((mut connection, _)) = self.connect(agent).await? else { continue };
+            let Some((mut connection, _description)) = self.connect(agent).await? else { continue };
             // If sending fails, the following read fails too.
             let _ = connection.send(request.get()).await;
 
@@ -170,13 +170,14 @@ impl McpServers {
                     Some(Err(_)) if is_undelivered(&message) => continue 'attempts,
                     Some(result) => return result,
                     None => {
-                        // Sending fails if the client has gone, which cancels this request too.
+                        // This is a notification. Sending fails only if the client has gone, and
+                        // then this request is cancelled too.
                         let _ = notifications.send(message).await;
                     }
                 }
             }
 
-            // The server was lost, and may have received the request before that.
+            // The connection ended without a response, so a tool may already have run.
             if method == "tools/call" {
                 break;
             }
@@ -217,8 +218,8 @@ pub(crate) fn parse_response(message: &str) -> Option<McpResult> {
     }
 }
 
-/// Returns `true` for the error response by which a node reports that its server did not get the
-/// request. Such a response has the id `null`.
+/// Whether an error response means that the request never reached the server, so that it is safe to
+/// retry. The server's node marks such a response with the id `null`.
 fn is_undelivered(error: &str) -> bool {
     let Ok(members) = serde_json::from_str::<Members>(error) else { return false };
     members.get("id").is_some_and(|id| id.get() == "null")

@@ -1,10 +1,13 @@
 //! Models of the cluster: their servers, and the choice of a server for each request.
 //!
-//! A server is an agent whose port speaks the API of OpenAI: a program, a container, or an endpoint
-//! that runs already, on the node or behind a URL. Each node asks its own servers for their models,
-//! and the members exchange [reports](ModelReport). Every node therefore lists models and chooses
-//! servers from memory, without waiting for another node. A member whose reports have stopped is
-//! *silent*, and may be asleep. The requests themselves pass through `gateway`.
+//! A server is an agent whose port speaks the OpenAI API: a program, a container, or an endpoint
+//! that runs already, on the node or behind a URL. Each node asks its local servers for their
+//! models, and the members exchange the results in [reports](ModelReport). Every node can therefore
+//! list models and choose servers from memory, without waiting for another node. The requests
+//! themselves pass through `gateway`.
+//!
+//! A member whose reports have stopped is *silent*, and may be asleep. An *alias* is a name that
+//! the settings map to one or more models.
 
 mod answer;
 mod candidates;
@@ -67,7 +70,7 @@ use servers::ForeignServers;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Models {
     table: Arc<Mutex<ModelTable>>,
-    /// Servers on this node that a person may share.
+    /// Servers that run on this computer outside Covey, and that a person could share.
     foreign: Arc<tokio::sync::Mutex<ForeignServers>>,
     keys: KeyMeter,
 }
@@ -100,8 +103,8 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum number of conversations whose server is remembered. This is more than people keep open,
 /// and takes 100 KB.
 const MAX_CONVERSATIONS: usize = 1_024;
-/// Maximum number of entries in `uses`, because every report contains all of them. Further programs
-/// are counted under an empty name.
+/// Limit on the entries in `uses`, which are all sent with every report. Beyond the limit, new
+/// programs are counted together under an empty program name.
 const MAX_USERS: usize = 256;
 
 impl Models {
@@ -140,7 +143,7 @@ impl Models {
         recent_reports
     }
 
-    /// Returns the usage of the keys that this node has not written yet.
+    /// Returns the meter that counts the tokens used with each API key.
     pub(crate) fn keys(&self) -> &KeyMeter {
         &self.keys
     }
@@ -155,7 +158,7 @@ impl Models {
             .collect()
     }
 
-    /// Returns `true` if servers list a model, and none of them is an Ollama.
+    /// Whether the model exists in the cluster, but only on servers other than Ollama.
     pub(crate) fn lacks_ollama(&self, model: &str) -> bool {
         let table = self.table.lock();
         let candidates = table.candidates(model);
@@ -191,7 +194,7 @@ impl Models {
         self.table.lock().budgets = budgets;
     }
 
-    /// Returns `true` if a server has used up its tokens of today.
+    /// Whether a server has exhausted its daily budget of tokens.
     pub(crate) fn is_used_up(&self, agent: &Name) -> bool {
         let table = self.table.lock();
         table.budgets.get(agent).is_some_and(|budget| table.today.used_by(agent) >= *budget)
@@ -202,7 +205,7 @@ impl Models {
         let table = self.table.lock();
 
         let mut list = BTreeMap::<String, (u64, Vec<Name>)>::new();
-        for (agent, models, _) in table.servers() {
+        for (agent, models, _is_silent) in table.servers() {
             for ServedModel { id, created, .. } in models {
                 let (latest_created, agents) = list.entry(id.clone()).or_default();
                 *latest_created = (*latest_created).max(*created);
@@ -230,7 +233,8 @@ impl Models {
         }
         choice::sort(&mut hosts, table.conversation_server(query), spread);
 
-        // Counting the choice makes the next request of the same group prefer another computer.
+        // A spread is a group of requests that should run on different computers. Recording this
+        // choice makes the group's next request prefer another one.
         if let Some(spread) = spread
             && let Some(first_choice) = hosts.first()
         {
@@ -240,15 +244,15 @@ impl Models {
         hosts.into_iter().map(|host| host.agent).collect()
     }
 
-    /// Returns the silent members whose last report has the requested model, each with its server.
-    /// These are worth waking. The list is empty if a node that is not silent has the model.
+    /// Returns the computers worth waking for a request, each with its server: the silent members
+    /// that had the model in their last report. Empty if a responsive node has the model.
     pub(crate) fn silent_servers(&self, query: &ModelQuery) -> Vec<(NodeId, Name)> {
         let table = self.table.lock();
         let mut candidates = table.candidates(&query.model);
         candidates.retain(|candidate| query.suits(candidate.model));
 
-        // A fallback server counts only if there is no regular server. It is neither woken instead
-        // of a regular server, nor does it keep the computer of a regular server asleep.
+        // Ignore fallback servers if a regular server has the model. Otherwise a fallback that is
+        // awake would stop us from waking the regular server, or we might wake the fallback.
         let is_regular = |candidate: &Candidate<'_>| {
             table.routing.priority(candidate.agent, candidate.model) < ServerPriority::Fallback
         };
@@ -269,7 +273,8 @@ impl Models {
         servers
     }
 
-    /// Returns `true` if a server of the cluster itself has a model, or had it when it last ran.
+    /// Whether a server inside the cluster (not a hosted API) has the model, or had it when it last
+    /// ran.
     pub(crate) fn is_known(&self, model: &str) -> bool {
         self.table.lock().is_known(model)
     }
@@ -293,8 +298,8 @@ impl Models {
         self.track(agent, model, program, id)
     }
 
-    /// Counts a request that runs no model, such as a request to count tokens. It says nothing
-    /// about the speed of its server, and so does not count as a trial of that server.
+    /// Like `begin`, for a request that runs no model, such as a request to count tokens. It says
+    /// nothing about the server's speed, so it is not counted as an attempt to measure that speed.
     pub(crate) fn begin_free(&self, agent: &Name, model: &str, program: &str) -> ModelRequest {
         let id = {
             let table = self.table.lock();
@@ -309,8 +314,9 @@ impl Models {
 
     /// Adds a request to those in flight. `id` is the server's name of the model.
     fn track(&self, agent: &Name, model: &str, program: &str, id: Option<String>) -> ModelRequest {
-        // Servers other than Ollama need their exact spelling, so a name that differs only in case
-        // counts as an alias too.
+        // If the server knows the model by another name, the request has to be rewritten, and we
+        // count it under the server's name. This includes names that differ only in case, because
+        // only Ollama ignores case.
         let (counted_model, alias) = match &id {
             Some(id) if !matches_model_name(id, model) || !id.starts_with(model) => {
                 (id.clone(), Some(model.to_owned()))
@@ -342,7 +348,8 @@ impl ModelTable {
     /// Returns the server that last answered in the conversation of `query`, and may still have its
     /// earlier messages in a cache.
     fn conversation_server(&self, query: &ModelQuery) -> Option<&Name> {
-        // A first message has no earlier messages in a cache, even if it was sent before.
+        // A conversation that is just starting has no history in any cache, even if an earlier
+        // conversation opened with the same message.
         if !query.is_follow_up {
             return None;
         }
@@ -354,8 +361,10 @@ impl ModelTable {
 
     /// Iterates over all known servers as `(agent, models, is_silent)`.
     fn servers(&self) -> impl Iterator<Item = (&Name, &[ServedModel], bool)> {
-        let local_servers =
-            self.local.iter().map(|(agent, (models, _))| (agent, models.as_slice(), false));
+        let local_servers = self.local.iter().map(|(agent, (models, _))| {
+            let is_silent = false;
+            (agent, models.as_slice(), is_silent)
+        });
 
         let recent_reports =
             self.reports.values().filter(|(_, arrived_at)| arrived_at.elapsed() < MODEL_TTL);
@@ -423,7 +432,7 @@ impl ModelRequest {
         self.connection = Some(connection);
     }
 
-    /// Sets the API of the client, and the key for which the tokens of the response count.
+    /// Sets the API that the client speaks, and the API key to charge for the response.
     pub(crate) fn set_client(&mut self, dialect: ApiDialect, charge: Option<KeyCharge>) {
         self.dialect = dialect;
         self.charge = charge;
@@ -455,7 +464,7 @@ impl ModelRequest {
             record.record_answer(output_tokens, duration);
         }
 
-        // The fallback is never used: a node without a source of randomness does not start.
+        // `unwrap_or_default` never applies: a node without a source of randomness does not start.
         let writer = *table.writer.get_or_insert_with(|| entropy::bytes().unwrap_or_default());
         table.today.add(&self.user.agent, writer, input_tokens.saturating_add(output_tokens));
     }

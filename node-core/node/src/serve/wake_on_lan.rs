@@ -1,9 +1,9 @@
 //! Wake on LAN: magic packets wake computers of the cluster (AMD, *Magic Packet Technology*, 1995).
 //!
-//! Every member publishes the addresses of its interfaces as a shared value, which outlives its
-//! sleep and the restarts of all members. Magic packets do not cross routers, and only the node
-//! that gets the command or the request sends them. That node therefore has to share a network with
-//! the computer.
+//! Every member publishes its MAC and IP addresses as a replicated value, so the others still know
+//! them while it sleeps, even after a restart. The packets are sent by the node that needs the
+//! computer, for a person's command or for a request to an agent. Magic packets do not cross
+//! routers, so this works only if both computers are in the same network.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -42,15 +42,15 @@ pub enum WakeError {
     #[error("the computer is up")]
     Up,
     /// The computer has published no address, as it had no interface with IPv4.
-    #[error("no member knows a hardware address of the computer")]
+    #[error("the cluster doesn't know that computer's MAC address")]
     UnknownAddress,
-    /// The packets would not arrive.
+    /// This node is in another network than the computer, so the packets would not arrive.
     #[error("this computer and the sleeping one share no network")]
     OtherNetwork,
     /// The last packets are too recent.
     #[error("the computer got a wake-up signal less than a minute ago")]
     TooSoon,
-    /// The log has the error of the operating system.
+    /// Sending failed; the operating system's error is in the log.
     #[error("the operating system did not send the wake-up signal")]
     Unsent,
 }
@@ -134,8 +134,10 @@ impl WakeOnLan {
         outcome
     }
 
-    /// Wakes one of the members in `servers` for a request to the agent that ran there, unless one
-    /// is waking already. Returns `true` if a member is waking, so that the request may wait.
+    /// Wakes one computer that could serve a request, unless one is waking already. `servers` lists
+    /// the candidates: each member with the agent that last ran there.
+    ///
+    /// Returns `true` if a member is waking, so that it is worthwhile for the request to wait.
     pub(crate) async fn wake_any(&self, servers: Vec<(NodeId, Name)>) -> bool {
         if servers.is_empty() {
             return false;
@@ -232,8 +234,8 @@ pub(crate) async fn report_addresses(inputs: mpsc::Sender<Input>) {
 
 /// Selects the addresses of physical network cards, or all addresses if there are no such cards.
 ///
-/// Bridges and containers have locally administered hardware addresses. So do virtual machines,
-/// which may have no others.
+/// We recognize bridges and containers by their locally administered MAC addresses. A virtual
+/// machine may have only such addresses, which is why they serve as the fallback.
 fn addresses_to_publish(interfaces: &BTreeSet<LanInterface>) -> Vec<LanAddress> {
     let (virtual_cards, cards): (Vec<_>, Vec<_>) =
         interfaces.iter().map(|interface| interface.address).partition(is_locally_administered);

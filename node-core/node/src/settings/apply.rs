@@ -50,6 +50,7 @@ struct SettingsTargets {
     own_id: NodeId,
     consensus: ConsensusHandle,
     host: Host,
+    /// Enforces the limits on calls to agents, such as rate limits.
     guard: Guard,
     content: Content,
     /// Input channel of the node, which closes when the node stops.
@@ -104,7 +105,8 @@ impl SettingsFollower {
                 self.last_reset = None;
             }
 
-            // A version is published only once all components have its values.
+            // Callers wait for a version to learn that their change has taken effect. So we apply
+            // the values first, and only then publish the version with `mark_current`.
             let has_new_version = group.as_ref().is_some_and(|group| self.read_settings(group));
             let has_new_values = self.values.has_changed().unwrap_or(false);
             if has_new_values && !self.apply().await {
@@ -124,18 +126,18 @@ impl SettingsFollower {
                 if has_pending { sleep(Self::RETRY_INTERVAL).await } else { pending().await }
             };
             tokio::select! {
-                () = node_stop => return,
-                result = group_changes.changed() => if result.is_err() { return },
-                result = raft_fault.changed() => {
-                    // Keeps the change unseen, so that `record_quarantine` notices it in the next
-                    // round.
-                    raft_fault.mark_changed();
-                    if result.is_err() { return }
-                }
-                () = wait_for_entry(&mut changes) => {}
-                () = settings.changed() => {}
-                () = retry => {}
-            }
+                            () = node_stop => return,
+                            result = group_changes.changed() => if result.is_err() { return },
+                            result = raft_fault.changed() => {
+            // `changed` has just marked the fault as seen. Undo that, so that
+            // `record_quarantine` notices it in the next round.
+                                raft_fault.mark_changed();
+                                if result.is_err() { return }
+                            }
+                            () = wait_for_entry(&mut changes) => {}
+                            () = settings.changed() => {}
+                            () = retry => {}
+                        }
         }
     }
 
@@ -198,7 +200,7 @@ impl SettingsFollower {
         warn_if_unsaved(self.settings.save().await);
     }
 
-    /// Records the quarantine of a Raft store as an event.
+    /// Records an event if the Raft store was found damaged and set aside (quarantined).
     async fn record_quarantine(&mut self) {
         if !self.raft_fault.has_changed().unwrap_or(false) {
             return;

@@ -36,8 +36,9 @@ pub struct NodeSettings(Arc<NodeSettingsInner>);
 #[derive(Debug)]
 struct NodeSettingsInner {
     me: NodeId,
-    /// Values from the settings file and the command line.
+    /// Values from the configuration file and the command line.
     configured: BTreeMap<Name, String>,
+    /// Cache on disk for the replicated settings and the pending changes.
     file: SettingsFile,
     /// Serializes writes, so an older state never overwrites a newer one on disk.
     saving: tokio::sync::Mutex<()>,
@@ -52,6 +53,7 @@ struct NodeSettingsInner {
 
 #[derive(Debug)]
 struct NodeSettingsState {
+    /// Part of the state that is saved to disk.
     stored: StoredSettings,
     /// Overrides that last until this node stops.
     runtime: BTreeMap<Name, StoredSetting>,
@@ -163,7 +165,8 @@ impl NodeSettings {
         self.with_sources(|sources, _| sources.resolve(level).layer != SettingLayer::Default)
     }
 
-    /// Sets or unsets settings of the running node, all or none, until it stops.
+    /// Overrides settings on this node until it stops. A value of `None` removes an override. If
+    /// any change is invalid, none is applied.
     ///
     /// # Errors
     ///
@@ -180,6 +183,7 @@ impl NodeSettings {
         let me = self.0.me;
         let mut state = self.0.state.lock();
         for (key, new) in valid_changes {
+            // Overrides are not replicated, so they have no real version.
             let origin = ChangeOrigin { version: 0, by: me, at: clock::wall() };
             let replaced = match new.clone() {
                 Some(value) => state.runtime.insert(key.clone(), StoredSetting { value, origin }),
@@ -206,7 +210,7 @@ impl NodeSettings {
     }
 
     /// Queues a change until a majority is available, and returns once the change is on disk. A
-    /// request that is repeated under its key is queued once.
+    /// request that is repeated with the same idempotency key is queued only once.
     ///
     /// # Errors
     ///
@@ -230,7 +234,7 @@ impl NodeSettings {
             }
         };
 
-        // A repeated request yields the earlier change, which has its event already.
+        // For a repeated request, `view` is the earlier change, whose event was already queued.
         if view.id == id {
             let change = view.change.clone();
             self.0.state.lock().unrecorded.push(EventKind::SettingsQueued { change });
@@ -261,7 +265,7 @@ impl NodeSettings {
         self.change_and_save(|state| state.stored.pending.retain(|entry| entry.id != id)).await
     }
 
-    /// Marks a pending change as forwarded without a response.
+    /// Notes that a pending change was proposed without a response, so it may have been committed.
     pub(super) async fn mark_forwarded(&self, id: &str) -> io::Result<()> {
         self.change_and_save(|state| {
             if let Some(entry) = state.stored.pending.iter_mut().find(|entry| entry.id == id) {
@@ -338,8 +342,8 @@ impl NodeSettings {
         let mut state = self.0.state.lock();
         state.unrecorded.drain(..count);
 
-        // A restart derives the missing events from `published`, so it advances only once every
-        // event is recorded (T7).
+        // After a restart, the events for all versions after `published` are created again. If it
+        // advanced while events are still waiting, a crash would lose them.
         if state.unrecorded.is_empty() {
             state.stored.published = state.stored.replicated.version();
             state.dirty = true;
@@ -389,13 +393,16 @@ impl NodeSettings {
 
     /// Resolves the layers of settings, and publishes the values if they have changed.
     fn resolve(&self) {
-        let values = self.with_sources(|sources, _| sources.values());
-        self.0.values.send_if_modified(|current| {
-            let differs = **current != values;
-            if differs {
-                *current = Arc::new(values);
-            }
-            differs
+        // Publishing under the lock keeps older values from overtaking newer ones.
+        self.with_sources(|sources, _| {
+            let values = sources.values();
+            self.0.values.send_if_modified(|current| {
+                let differs = **current != values;
+                if differs {
+                    *current = Arc::new(values);
+                }
+                differs
+            });
         });
     }
 

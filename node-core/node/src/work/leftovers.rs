@@ -1,4 +1,4 @@
-//! Leftovers of this node: served to other members, and deleted beyond their limits.
+//! Gives other members access to this node's leftovers, and deletes leftovers that exceed a limit.
 //!
 //! A leftover is a set of files that an agent or a job wrote, and that no snapshot or result has.
 //! The host sets such files aside instead of deleting them. The queries of this module let an
@@ -48,7 +48,8 @@ pub struct LeftoverView {
     pub folder: String,
     /// Time at which the files were set aside.
     pub at: Wall,
-    /// Time of their deletion; `None` for the excluded files of a data folder, which stay.
+    /// Time of their deletion. `None` for files that a data folder excludes from its snapshots,
+    /// which are not deleted automatically.
     pub expires: Option<Wall>,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -58,7 +59,7 @@ pub struct LeftoverView {
     pub names: Vec<String>,
 }
 
-/// Query for the leftovers that match all stated fields.
+/// Query for leftovers. Each field that is set acts as a filter.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct LeftoversQuery {
     /// Name of an agent, which also selects its replicas.
@@ -67,7 +68,7 @@ pub(crate) struct LeftoversQuery {
     pub(crate) id: Option<String>,
 }
 
-/// Request to put the leftover with this id into the content store.
+/// Request to put the leftover with this id into the content store, so that it can be fetched.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StoreLeftoverQuery(pub(crate) String);
 
@@ -75,7 +76,7 @@ pub(crate) struct StoreLeftoverQuery(pub(crate) String);
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct RemoveLeftoverQuery(pub(crate) String);
 
-/// Request to turn the excluded files in the folder of this agent into a leftover.
+/// Request to set aside, as a leftover, the files that this agent excludes from its snapshots.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct StashQuery(pub(crate) Name);
 
@@ -116,10 +117,14 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
     });
 
     let host = base.host.clone();
-    rpc.register(move |_, StoreLeftoverQuery(id)| apply(host.clone(), id, Host::store_leftover));
+    rpc.register(move |_, StoreLeftoverQuery(id)| {
+        run_on_leftover(host.clone(), id, Host::store_leftover)
+    });
 
     let host = base.host.clone();
-    rpc.register(move |_, RemoveLeftoverQuery(id)| apply(host.clone(), id, Host::remove_leftover));
+    rpc.register(move |_, RemoveLeftoverQuery(id)| {
+        run_on_leftover(host.clone(), id, Host::remove_leftover)
+    });
 
     let host = base.host.clone();
     rpc.register(move |_, StashQuery(name)| {
@@ -151,6 +156,7 @@ async fn trim(base: Base) {
             continue;
         }
 
+        // Despite its name, this command is also the way to record these events.
         let command = Command::NoteSettings { events };
         let request = |reply| DriverRequest::Command { actor: base.id, command, reply };
         if base.requests.request(request).await.is_err() {
@@ -197,7 +203,7 @@ fn is_instance(name: &Name, agent: &Name) -> bool {
 }
 
 /// Runs an operation on the leftover `id`, on a thread that may block.
-async fn apply<T: Send + 'static>(
+async fn run_on_leftover<T: Send + 'static>(
     host: Host,
     id: String,
     operation: fn(&Host, &Leftover) -> io::Result<T>,

@@ -1,4 +1,4 @@
-//! Catalogs of the members: the snapshots of an agent's data that each one stores.
+//! Exchange of *catalogs*. A member's catalog lists the snapshots that it stores for an agent.
 //!
 //! This module has both sides of the exchange: `snapshots_on` asks a member for its list through
 //! a tunnel, and `start` answers such requests.
@@ -70,7 +70,7 @@ pub(crate) async fn snapshots_on(
     timeout(RESPONSE_TIMEOUT, exchange).await?
 }
 
-/// Sends the snapshots of an agent to the member `from`, if that member may have the agent's data.
+/// Sends the list of an agent's snapshots to the member `from`, if it may read the agent's data.
 async fn serve(
     host: Host,
     requests: RequestQueue,
@@ -89,7 +89,8 @@ async fn serve(
         }
     }
 
-    tunnel::write(&mut tunnel, &None::<DataSnapshot>).await
+    let end_of_list = None::<DataSnapshot>;
+    tunnel::write(&mut tunnel, &end_of_list).await
 }
 
 fn local_snapshots(host: &Host, agent: &Name) -> Vec<DataSnapshot> {

@@ -1,7 +1,7 @@
-//! Snapshots that this node takes at the request of a member, or of the folders of stopped agents.
+//! Snapshots of agents' data folders that are taken on request, or while the agent is stopped.
 //!
-//! A person may edit the folder of an agent while it is stopped. A periodic scan finds such changes
-//! and snapshots them.
+//! Another member can ask for a snapshot with a `SnapshotQuery`. Apart from that, a person may edit
+//! an agent's folder while the agent is stopped, so a periodic scan snapshots such changes.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::{
 const MIN_SCAN_PAUSE: Duration = Duration::from_mins(1);
 /// Longest pause between two scans.
 const MAX_SCAN_PAUSE: Duration = Duration::from_hours(1);
-/// Ratio of a pause to the duration of the scan before it.
+/// A pause lasts this many times as long as the scan before it, within the bounds above.
 const PAUSE_FACTOR: u32 = 100;
 
 /// Request to snapshot the folder of an agent. The response is the version of the folder, if the
@@ -46,12 +46,13 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc) {
         }
     });
 
-    base.supervise("folders of stopped agents", scan_closed_folders);
+    base.supervise("folders of stopped agents", scan_stopped_agents);
 }
 
 /// Snapshots the changed folders of stopped agents at intervals, until the node stops.
-async fn scan_closed_folders(base: Base) {
+async fn scan_stopped_agents(base: Base) {
     let mut pause = MIN_SCAN_PAUSE;
+    // This sleeps for `pause`, but ends the loop at once if the node stops.
     while timeout(pause, base.inputs.closed()).await.is_err() {
         let start = Instant::now();
         base.host.snapshot_changed_folders().await;

@@ -1,9 +1,15 @@
 //! Operations on the data of agents that need no running instance.
 //!
 //! The node's state machine decides what happens to an agent's data folder, and these methods carry
-//! it out. The *catalog* of an agent lists the snapshots and the folder that this node has. A
-//! folder is *open* from the start of a run until the snapshot after its end, and its *holder* is
-//! the node that used it last. A *replacement* exchanges the folder's files, as a restore does.
+//! it out. They use these terms:
+//!
+//! - An agent's *catalog* lists its snapshots on this node, and the state of its data folder.
+//! - A folder is *open* from the start of a run until the snapshot after the run's end. After that
+//!   snapshot it is *closed*: the agent has made no changes that could still be lost.
+//! - The *holder* of a folder is the node that used it last.
+//! - A *replacement* exchanges the folder's files, as a restore does. The new files are first
+//!   *staged*, which means written to the disk without touching the files in use.
+//! - A *place* is a bind mount or a volume in which a stack keeps data outside the node's folder.
 
 use std::{io, sync::Arc};
 
@@ -125,7 +131,8 @@ impl Host {
             return Ok(());
         }
 
-        // The task outlives a caller that gives up, so that no program stays paused.
+        // A snapshot pauses the program. If the caller cancelled it halfway, the program could stay
+        // paused, so the snapshot runs in a task of its own.
         let host = self.clone();
         let name = name.clone();
         let (sender, result) = oneshot::channel();
@@ -136,7 +143,7 @@ impl Host {
         result.await.map_err(io::Error::other)?
     }
 
-    /// Snapshots the folders of stopped agents that a person has changed. Emits
+    /// Snapshots each stopped agent's folder if a person has changed files in it. Emits
     /// [`HostEvent::Data`](crate::HostEvent::Data) for each of them.
     pub async fn snapshot_changed_folders(&self) {
         for (name, catalog) in self.catalogs() {
@@ -146,10 +153,11 @@ impl Host {
 
             let agent = name.clone();
             let snapshot = self.inner.on_disk(move |folders| {
-                let _guard = folders.guard();
+                let _eviction_guard = folders.guard();
                 Ok(folders.needs_closed_snapshot(&agent) && folders.snapshot_closed(&agent)?)
             });
             let outcome = match snapshot.await {
+                // The folder is unchanged, or is in use again, so there is nothing to report.
                 Ok(false) => continue,
                 Ok(true) => DataOutcome::Verified,
                 Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
@@ -162,7 +170,8 @@ impl Host {
     async fn snapshot_folder(&self, name: &Name) -> io::Result<()> {
         let host = &self.inner;
         let agent = name.clone();
-        if host.on_disk(move |folders| folders.snapshot_closed(&agent)).await? {
+        let is_closed = host.on_disk(move |folders| folders.snapshot_closed(&agent)).await?;
+        if is_closed {
             host.report_data(name, DataOutcome::Done).await;
             return Ok(());
         }
@@ -171,6 +180,7 @@ impl Host {
             return Err(io::Error::other("this system takes snapshots only of stopped agents"));
         }
 
+        // If the folder is open but has no instance, the last run ended without its final snapshot.
         let not_closed = || io::Error::other("the snapshot after its last run is missing");
         let agent = self.table.latest(name).ok_or_else(not_closed)?;
         let folder = agent.folder.as_ref().ok_or_else(not_closed)?;
@@ -199,7 +209,8 @@ impl Host {
     async fn prepare_replacement(&self, name: Name, replacement: Replacement) -> io::Result<()> {
         let Replacement { id, content, sources, .. } = replacement.clone();
         let host = &self.inner;
-        let _guard = host.programs.folders.guard();
+        // Keeps the store from evicting the fetched files before the catalog refers to them.
+        let _eviction_guard = host.programs.folders.guard();
 
         let agent = name.clone();
         host.on_disk(move |folders| folders.check_replaceable(&agent)).await?;
@@ -214,6 +225,8 @@ impl Host {
         result.map_err(|error| io::Error::other(error.to_string()))?;
 
         self.recover_deleted_places(&name).await?;
+
+        // Staging now only shortens the agent's downtime, so the replacement survives a failure.
         let agent = name.clone();
         let staging = host.on_disk(move |folders| folders.stage_replacement(&agent, &replacement));
         if let Err(error) = staging.await {
@@ -224,7 +237,8 @@ impl Host {
         host.update_catalog(name, move |catalog| catalog.replacement = Some(stage)).await
     }
 
-    /// Brings deleted places back, without which the snapshot before a replacement would fail.
+    /// Recreates the bind mounts and volumes that a person has deleted. The old files are
+    /// snapshotted before a replacement, and that snapshot would fail while a place is missing.
     async fn recover_deleted_places(&self, name: &Name) -> io::Result<()> {
         let agent = name.clone();
         let deleted = self.inner.on_disk(move |folders| folders.recover_deleted(&agent)).await?;
@@ -232,6 +246,7 @@ impl Host {
             recreate_volume(grant).await?;
         }
 
+        // The missing places may have prevented the snapshot after the last run, so take it now.
         if !deleted.is_empty()
             && let Some(folder) = self.catalog(name).folder.clone()
             && folder.is_open()
@@ -249,10 +264,10 @@ impl Host {
         base: Box<DataStart>,
         replacement: Box<Replacement>,
     ) -> io::Result<()> {
-        let _guard = self.inner.programs.folders.guard();
+        let _eviction_guard = self.inner.programs.folders.guard();
 
-        // Fetches the replaced snapshot, so that the history on this node has both. A failure is
-        // tolerated, because damage to that snapshot may be the reason for the restore.
+        // Fetch the snapshot that is being replaced, so that this node has the old data as well as
+        // the new. This may fail, because damage to that snapshot can be why it is replaced.
         if let Some(parent) = &base.snapshot
             && let Err(error) = self.inner.store_snapshot(&name, parent, &base.sources).await
         {

@@ -71,13 +71,15 @@ impl InstanceLog {
 
     /// Appends a line; a repetition of the last line only increments its count.
     pub(crate) fn write(&self, stream: LogStream, text: String) {
-        self.add_line(stream, text, true);
+        let is_terminated = true;
+        self.add_line(stream, text, is_terminated);
     }
 
     /// Writes an unterminated line, such as a progress bar. The next text on the same stream
     /// replaces it.
     pub(crate) fn show(&self, stream: LogStream, text: String) {
-        self.add_line(stream, text, false);
+        let is_terminated = false;
+        self.add_line(stream, text, is_terminated);
     }
 
     /// Adds or updates a line. Masks secrets before the text reaches memory, the disk or another
@@ -105,7 +107,7 @@ impl InstanceLog {
             }
             _ => {
                 // The previous line is final now, so its last text and count are saved.
-                self.save(&mut ring);
+                self.queue_last_line(&mut ring);
 
                 ring.last_seq += 1;
                 let seq = ring.last_seq;
@@ -120,7 +122,7 @@ impl InstanceLog {
 
         ring.is_unsaved = true;
         if should_save {
-            self.save(&mut ring);
+            self.queue_last_line(&mut ring);
         }
     }
 
@@ -137,7 +139,7 @@ impl InstanceLog {
     }
 
     /// Queues the last line for the disk, if it has changed since it was last queued.
-    fn save(&self, ring: &mut LineRing) {
+    fn queue_last_line(&self, ring: &mut LineRing) {
         if !std::mem::take(&mut ring.is_unsaved) {
             return;
         }
@@ -185,11 +187,13 @@ impl LineRing {
         }
     }
 
+    /// Marks all lines so far as those of earlier instances, so that none of them changes again.
     pub(super) fn begin_instance(&mut self) {
         self.instance_line_count = 0;
         self.open_stream = None;
     }
 
+    /// Drops the oldest lines until at most `max_lines` remain.
     pub(super) fn shrink(&mut self, max_lines: usize) {
         let surplus = self.lines.len().saturating_sub(max_lines);
         self.lines.drain(..surplus);

@@ -4,7 +4,8 @@
 //! snapshotted once more at its end. The node chooses the snapshot to start from, and `folders`
 //! does the blocking work on the disk; this module ties both to the life of the instance.
 //!
-//! A *trial* is the first run after an update. If it fails, the data returns to its earlier state.
+//! The node's choice arrives as a `DataStart`, called `start` below. A *trial* is the first run
+//! after an update. If it fails, the data returns to its earlier state.
 
 mod attachment;
 mod operations;
@@ -46,9 +47,11 @@ use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 /// Data folder of an instance.
 #[derive(Debug)]
 pub(crate) struct InstanceFolder {
+    /// The folder's settings, from the agent's specification.
     folder: DataFolder,
     /// Project whose containers use the folder; `None` for a program.
     project: Option<Box<Project>>,
+    /// How long the program gets to exit before it is killed.
     stop_grace: Duration,
     /// Notified once the folder is open.
     opened: Notify,
@@ -59,8 +62,8 @@ pub(crate) struct InstanceFolder {
     /// `true` once a client has reached the program through its node. Always `true` for
     /// containers whose clients bypass the node: by published ports, or from other containers.
     has_served: AtomicBool,
-    /// Time of the latest client, or of the snapshot that followed the start; `None` before that
-    /// snapshot.
+    /// When a client last reached the program. It is `None` until the first snapshot after the
+    /// program has started, and begins as the time of that snapshot.
     active_at: parking_lot::Mutex<Option<Instant>>,
     /// Log of the instance, set when the folder is prepared.
     log: OnceLock<InstanceLog>,
@@ -86,7 +89,8 @@ impl InstanceFolder {
         })
     }
 
-    /// Ends the program for a move to a different node; its last snapshot is the state that moves.
+    /// Stops the program because the agent moves to another node. The new instance continues from
+    /// the snapshot that is taken after the stop.
     pub(crate) fn hand_over(&self, instance: &Instance) {
         self.is_moving.store(true, Ordering::Release);
         instance.stop(self.stop_grace);
@@ -169,7 +173,8 @@ impl InstanceFolder {
         result.map_err(|error| FetchError::Store(error.to_string()))
     }
 
-    /// Returns the start from the files before a failed trial, if `start` asks for that.
+    /// Rolls back the data changes of a failed update, if `start` asks for that. Returns a
+    /// `DataStart` with the files from before the update, or else `start` unchanged.
     async fn undo_trial(
         &self,
         host: &HostInner,
@@ -206,7 +211,8 @@ impl InstanceFolder {
         let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
         let cause = if is_killed { SnapshotCause::Killed } else { SnapshotCause::Stopped };
         let name = instance.name.clone();
-        let snapshot_context = self.snapshot_context(cause, None);
+        let no_pause = None;
+        let snapshot_context = self.snapshot_context(cause, no_pause);
         let close_result =
             host.on_disk(move |folders| folders.close(&name, snapshot_context)).await;
         self.report(host, &instance.name, &close_result).await;
@@ -249,6 +255,7 @@ impl InstanceFolder {
             Err(error) => Err(error),
         };
 
+        // Remember in the catalog that the folder may have changes which no snapshot contains.
         if result.is_err() {
             let name = name.clone();
             let marking = host.on_disk(move |folders| {
@@ -285,6 +292,7 @@ impl InstanceFolder {
         let _guard = host.programs.folders.guard();
 
         let mut files = host.on_disk(move |folders| folders.scan(&agent)).await?;
+        // Start and length of the pause. If nothing has changed, the program is not paused at all.
         let mut pause = (host.programs.folders.now(), Duration::ZERO);
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
             let Some(workload) = instance.workload() else { return Ok(false) };
@@ -299,13 +307,16 @@ impl InstanceFolder {
         Ok(true)
     }
 
+    /// Describes the circumstances of a snapshot. `pause` says when and for how long the program
+    /// was paused for it.
     fn snapshot_context(
         &self,
         cause: SnapshotCause,
         pause: Option<(Wall, Duration)>,
     ) -> SnapshotContext {
-        // Changes are incidental if they come from the start of the program, or from its end after
-        // a time without clients. They weigh less than real work when two versions conflict.
+        // Many programs change files just by starting or stopping. Such changes are *incidental*,
+        // and weigh less than real work when two versions of the data conflict. We assume them
+        // while the program is still starting, and when it stops after a long time without clients.
         let active_at = *self.active_at.lock();
         let is_incidental = if cause == SnapshotCause::Running {
             active_at.is_none()
@@ -322,7 +333,8 @@ impl InstanceFolder {
 fn exit_reason_for(cause: &FetchError) -> ExitReason {
     let error = format!("its data is not ready: {cause}");
 
-    // `CannotRun` excludes this computer, which is not at fault if no member provides the files.
+    // `CannotRun` makes the cluster avoid this computer for the agent. That would be wrong if the
+    // only problem is that no other node could deliver the files.
     if matches!(cause, FetchError::Unavailable(_)) {
         ExitReason::NotStarted { error }
     } else {
@@ -330,8 +342,7 @@ fn exit_reason_for(cause: &FetchError) -> ExitReason {
     }
 }
 
-/// Waits until the node states the snapshot with which the instance starts, and fetches the files
-/// of that snapshot.
+/// Waits until the node has chosen the snapshot to start from, and fetches that snapshot's files.
 async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
     let name = &instance.name;
     let epoch = instance.epoch;
@@ -339,8 +350,9 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
         || FetchError::Unavailable("the computer provided no data for the start".to_owned());
     let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
 
-    // The newest snapshot is prefetched first. A moving agent keeps running on its old node until
-    // `Warm` is emitted, so this shortens its downtime.
+    // A moving agent keeps running on its old node until we emit `Warm`. Fetching the newest
+    // snapshot before that shortens the downtime, because only the last changes are left to fetch.
+    // If the node makes its choice first, there is nothing to gain, and the prefetch is cancelled.
     tokio::select! {
         biased;
         _state = handoff.wait_for_state() => {}
@@ -361,8 +373,8 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
     Ok(start)
 }
 
-/// Fetches and stages the newest snapshot. If this node lacks the space, the move fails here,
-/// before the program stops on its old node.
+/// Fetches the newest snapshot, and unpacks it beside the data folder. If this node lacks the
+/// space, the move fails here, before the program stops on its old node.
 async fn prefetch(host: &HostInner, name: &Name) -> Result<(), FetchError> {
     let Some(DataStart { snapshot: Some(snapshot), sources, .. }) =
         host.programs.agent_api.newest_data(name.clone()).await
@@ -405,16 +417,18 @@ pub(crate) async fn follow_folder(
             return std::future::pending::<()>().await;
         }
 
-        let mut cost = Duration::ZERO;
+        let mut last_duration = Duration::ZERO;
         loop {
-            // The interval depends on how long the last snapshot took. The start cuts it short.
-            let interval = folder.folder.interval(cost);
+            // The interval depends on how long the last snapshot took. As soon as the program has
+            // started, we take a snapshot without waiting for the rest of the interval.
+            let interval = folder.folder.interval(last_duration);
             let follows_start = time::timeout(interval, started.notified()).await.is_ok();
 
             let start_time = Instant::now();
             let _reported = folder.snapshot_and_report(host, instance).await;
-            cost = start_time.elapsed();
+            last_duration = start_time.elapsed();
 
+            // From here on, changes count as real work: see `snapshot_context`.
             if follows_start {
                 *folder.active_at.lock() = Some(Instant::now());
             }

@@ -1,13 +1,17 @@
 //! Data folders of agents on the disk of this node, their catalogs, and their snapshots in the
 //! content store.
 //!
-//! Each agent has a directory with its data folder, its catalog, and the staged files of a
-//! snapshot. The data folder is replaced by renaming the staged files. Staged files may be deleted
-//! at any time. Parts of a data folder may lie elsewhere on the computer: see `places`.
+//! Each agent has a directory that holds its data folder, its catalog and its staged files.
 //!
-//! The *catalog* lists the snapshots of an agent, and says which version its folder has. A folder
-//! is *open* from the start of an instance until its last snapshot, and so also after a crash. A
-//! *tree* is the content of one snapshot in the store.
+//! - The *catalog* lists the agent's snapshots, and says which version the data folder is at.
+//! - A *tree* is the content of one snapshot in the store.
+//! - The *staged* files are a snapshot unpacked beside the data folder, which they can replace
+//!   with a rename. They are only a cache, and may be deleted at any time.
+//! - A folder is *open* from the start of an instance until its last snapshot, and *closed*
+//!   otherwise. A crash therefore leaves it open.
+//! - A *place* is a part of the data folder that lies elsewhere, such as a stack's bind mount, and
+//!   a *grant* is the permission to use it. See `places`.
+//! - The *stash* keeps files that are excluded from snapshots while the folder is replaced.
 
 mod access;
 mod adoption;
@@ -61,7 +65,7 @@ pub(crate) struct DataFolders {
     proxy: Option<Box<dyn ProxySource>>,
     container_check: ContainerCheck,
     agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
-    /// Numbers of snapshots that were deleted for room, and are not reported yet.
+    /// Per agent, how many snapshots were deleted to free space since the last report to the node.
     shed_counts: Mutex<BTreeMap<Name, u64>>,
     /// Agents with snapshots in the store but no directory, as on a disk that is not mounted.
     missing: Mutex<BTreeSet<Name>>,
@@ -76,6 +80,7 @@ struct AgentEntry {
     staging: Mutex<()>,
     /// Held while the catalog or the record of places is written.
     writing: Mutex<()>,
+    /// State of the search for symbolic links that lead out of the folder.
     links: Mutex<LinkSearch>,
     /// Catalog as it is on the disk.
     catalog: RwLock<Arc<Catalog>>,
@@ -118,7 +123,8 @@ const DISCARDED: &str = "discarded";
 /// Name of the folder in which the files of a program wait for their installation.
 const SENT: &str = "sent";
 const CATALOG: &str = "catalog.json";
-/// Prefix of the owners of snapshots in the content store.
+/// The content store keeps trees on behalf of named owners. This prefix and an agent's name form
+/// the owner of that agent's snapshots.
 const OWNER_PREFIX: &str = "data/";
 
 impl DataFolders {
@@ -176,7 +182,7 @@ impl DataFolders {
             .collect()
     }
 
-    /// Returns the time of a snapshot that begins.
+    /// Returns the current wall-clock time, for dating a snapshot.
     pub(crate) fn now(&self) -> Wall {
         (self.wall)()
     }
@@ -194,8 +200,8 @@ impl DataFolders {
 
     /// Prepares the folder for an instance.
     ///
-    /// A folder that descends from `start` is used as it is. Otherwise its files are snapshotted,
-    /// and replaced by the files of `start`, which must be in the store.
+    /// If the folder already has the snapshot in `start`, or a later state of it, it is used as it
+    /// is. Otherwise it is snapshotted, and replaced by that snapshot, which must be in the store.
     ///
     /// # Errors
     ///
@@ -207,7 +213,9 @@ impl DataFolders {
         exclude: &[String],
         project: Option<&Project>,
     ) -> io::Result<DataOutcome> {
-        if self.load_if_missing(name)? {
+        // If the agent's disk was mounted only now, `start` was chosen without knowing its data.
+        let has_appeared = self.load_if_missing(name)?;
+        if has_appeared {
             return Err(io::Error::other("it has appeared since this start was planned"));
         }
 
@@ -217,13 +225,15 @@ impl DataFolders {
         let request = FolderRequest { start, exclude, owners };
         self.expect_owners(name, owners)?;
 
+        // A plain program mounts nothing, which is what an empty project says.
         self.select_places(name, &mut folder, request, project.unwrap_or(&Project::default()))?;
         let outcome = self.open_folder(name, &mut folder, request)?;
         folder.has_instance = true;
         Ok(outcome)
     }
 
-    /// Does the same as [`Self::open`] with the present places, and without an instance.
+    /// Brings the folder to the requested snapshot, and marks it as open in the catalog. Unlike
+    /// [`Self::open`], this neither changes the set of places nor registers an instance.
     fn open_folder(
         &self,
         name: &Name,
@@ -262,18 +272,20 @@ impl DataFolders {
         }
 
         if start.adopts_since.is_some() {
-            // This snapshot keeps the files as the earlier version left them. After a failure the
-            // folder is reported as behind, and the program still has its files.
+            // The folder was just made from the files that the program wrote before it had a data
+            // folder. Saving them now is best effort: if it fails, the catalog records that, and
+            // the program still has its files.
             if let Err(error) = self.snapshot_stopped(name, folder) {
                 tracing::debug!(agent = %name, %error, "cannot snapshot an adopted folder");
             }
         } else if start.trial.is_some() {
-            // A failed trial returns to the last snapshot, which may lack changes made by hand.
+            // An update begins, and is rolled back to the last snapshot if it fails. Take a fresh
+            // one, in case the user has changed files by hand.
             self.snapshot_stopped(name, folder)?;
         }
 
         // If the stored catalog already marks the folder as open, the instance can start even if
-        // the update fails, as it would on a full disk.
+        // the catalog cannot be written now, for example on a full disk.
         let was_open = old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
         let result = self.update(name, open);
         if !was_open {
@@ -281,6 +293,7 @@ impl DataFolders {
         }
 
         self.unstash(name, start.set)?;
+        // A folder that was left open may have changes that no snapshot contains.
         Ok(if was_open { DataOutcome::Done } else { DataOutcome::Verified })
     }
 
@@ -348,8 +361,10 @@ impl DataFolders {
         }
     }
 
-    /// Turns a closed folder into the staged files, provided that it still equals `version`,
-    /// and that [`Self::check_unused`] passes. A folder with places loses their grants instead.
+    /// Gives up a closed data folder, and keeps its files only as staged files. Does nothing if the
+    /// folder is no longer at `version`, or if a program is using it.
+    ///
+    /// Places belong to the user, so they are left alone, and only their grants end.
     pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
@@ -373,15 +388,16 @@ impl DataFolders {
 
         let _staging = agent_entry.staging.lock();
         let staged_path = path.join(STAGED);
-        self.stash_unsaved(name, &[])?;
+        let no_extra_patterns = &[];
+        self.stash_unsaved(name, no_extra_patterns)?;
         self.remove(&staged_path)?;
         fs::rename(path.join(FILES), &staged_path)?;
         covey_os::folder::sync(&path)?;
         self.update(name, |catalog| catalog.folder = None)?;
         tracing::info!(agent = %name, "retired the data folder");
 
-        // A shell that is inside the folder follows the rename. Its writes have to fail, because
-        // the next staging would erase them.
+        // A user's shell that was inside the data folder is now inside the staged files. Whatever
+        // it wrote there would be erased by the next staging, so delete them to make writes fail.
         if writers::is_entered(&staged_path) {
             self.remove(&staged_path)?;
         }
@@ -401,8 +417,10 @@ impl DataFolders {
         self.update(name, |catalog| catalog.add(snapshot)).map(drop)
     }
 
-    /// Records the files from before a failed trial as a new snapshot, which sets `start` aside.
-    /// Returns the start from that snapshot, or `start` itself if it undoes no trial.
+    /// Rolls back a failed update by recording the files from before it as a new snapshot. The
+    /// changes made during the update's first run, its *trial*, are kept as a conflict.
+    ///
+    /// Returns a `DataStart` for the new snapshot, or `start` itself if it asks for no rollback.
     pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
         let Some(trial) = start.trial_to_undo() else { return Ok(start) };
 
@@ -412,7 +430,8 @@ impl DataFolders {
             None => self.store_empty_folder(name)?,
         };
 
-        // The program files of the failed version are not data that a person has to decide about.
+        // If only the program's own files have changed, a conflict would bother the user for
+        // nothing. Branching off at the latest snapshot leaves no changes to conflict with.
         if let Some(last) = &start.snapshot {
             let only_program_differs =
                 self.content.differs_only_in_program(files.content, last.files.content);
@@ -436,11 +455,15 @@ impl DataFolders {
         self.write_staged(name, None)?;
 
         let path = self.agent_path(name).join(STAGED);
-        self.content.put_data(name, &path, &[], None).map(files_of).map_err(io::Error::other)
+        let (exclude, previous_tree) = (&[], None);
+        self.content
+            .put_data(name, &path, exclude, previous_tree)
+            .map(files_of)
+            .map_err(io::Error::other)
     }
 
     /// Keeps the files of a snapshot ready, so that a start writes only later changes. Does nothing
-    /// while the folder is in use, or if the files would take the reserve of the disk.
+    /// while the folder is in use, or if the files would leave the disk almost full.
     pub(crate) fn stage(&self, name: &Name, files: SnapshotFiles) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let staged_path = self.agent_path(name).join(STAGED);
@@ -450,12 +473,14 @@ impl DataFolders {
             return Ok(());
         }
 
+        // Existing staged files are only updated, and places are not staged at all. In both cases
+        // the snapshot's size says little, so we rely on the check after the writing.
         let needed_bytes =
             if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
         self.stage_with_room(name, files.content, needed_bytes)
     }
 
-    /// Stages a tree, unless it would take the disk's reserve. The caller holds the staging lock.
+    /// Stages a tree, unless that leaves the disk almost full. The caller holds the staging lock.
     fn stage_with_room(
         &self,
         name: &Name,
@@ -475,7 +500,8 @@ impl DataFolders {
         result
     }
 
-    /// Returns `true` if `needed_bytes` leave the reserve of the disk free, or if that is unknown.
+    /// Returns `true` if the disk would still have its minimum of free space after `needed_bytes`
+    /// more are written. Also returns `true` if the free space is unknown.
     fn has_room(&self, needed_bytes: u64) -> bool {
         let Some((free, total)) = volume::usable_room(&self.root) else { return true };
         free.saturating_sub(needed_bytes) > volume::reserve(total)
@@ -522,7 +548,9 @@ impl DataFolders {
 
         create_private(&path)?;
         if old_catalog.revision == 0 {
-            // Kept trees without a catalog count as a loss, so an empty catalog is written first.
+            // This is the agent's first catalog. If we crashed after keeping its trees below, the
+            // next start would find trees without a catalog, and conclude that the catalog was
+            // lost. So an empty catalog is written first.
             volume::replace(&path.join(CATALOG), &serde_json::to_vec(&*old_catalog)?)?;
             self.sync_root()?;
         }
@@ -554,7 +582,8 @@ impl DataFolders {
         Ok(())
     }
 
-    /// Makes the staged files equal to `content` without its places, or empty.
+    /// Unpacks the tree `content` as the staged files, leaving out its places. With `None`, the
+    /// staged files become an empty folder.
     fn write_staged(&self, name: &Name, content: Option<ContentId>) -> io::Result<()> {
         let staged_path = self.agent_path(name).join(STAGED);
         if content.is_none() {

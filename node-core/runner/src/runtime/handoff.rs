@@ -19,7 +19,10 @@ use tokio::{
 
 use crate::call::LocalCallError;
 
-/// Admission of calls to an instance.
+/// State that an instance starts from; `None` if it starts fresh.
+type InitialState = Option<AgentState>;
+
+/// What currently happens to incoming calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CallIntake {
     /// The instance waits for its state.
@@ -39,20 +42,22 @@ pub(crate) struct HandOffState {
     /// Locked for reading during the delivery of a call. Taking the write lock therefore waits
     /// until no delivery is in progress.
     delivery: RwLock<()>,
-    /// State to restore. `None` until it is known, and `Some(None)` for a start without a state.
-    state: watch::Sender<Option<Option<AgentState>>>,
+    /// State to restore; `None` until the node has provided it.
+    state: watch::Sender<Option<InitialState>>,
     /// Set once the instance is ready to restore its state.
     is_ready: watch::Sender<bool>,
     /// Number of calls held back.
     held: AtomicU32,
     /// Maximum number of calls held back: the capacity of the mailbox.
     max_held: u32,
-    /// Incremented by each suspension and each resumption.
+    /// Incremented by each suspension and each resumption, so that a slow suspension can notice
+    /// that it has been cancelled meanwhile.
     generation: AtomicU64,
     /// Notified at the end of the last call in progress.
     pub(crate) idle: Notify,
     /// Number of messages that were delivered to the agent's mailbox.
     delivered: AtomicU64,
+    /// How often the running agent is asked to export its state.
     pub(crate) checkpoint_interval: Duration,
 }
 
@@ -112,7 +117,8 @@ impl HandOffState {
         let _ = self.is_ready.subscribe().wait_for(|ready| *ready).await;
     }
 
-    /// Admits calls to an instance that has its state; returns `false` if the instance is stopping.
+    /// Starts delivering calls, once the instance has restored its state. Returns `false` if the
+    /// instance is already stopping.
     pub(crate) fn open(&self) -> bool {
         self.switch_intake(CallIntake::Waiting, CallIntake::Open)
     }
@@ -201,8 +207,8 @@ impl HandOffState {
         Some(generation)
     }
 
-    /// Returns `true` if no resumption or other suspension has followed the suspension
-    /// `generation`.
+    /// Returns `true` if the suspension that [`Self::hold`] numbered `generation` is still in
+    /// effect.
     pub(crate) fn is_current(&self, generation: u64) -> bool {
         self.generation.load(Ordering::Acquire) == generation
     }

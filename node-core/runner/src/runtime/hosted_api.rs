@@ -42,7 +42,7 @@ use crate::{
 pub(crate) struct HostedApi {
     /// Address without a `/` at the end.
     url: String,
-    /// Name of the secret with the API key; empty for an API that needs no key.
+    /// Name of the secret with the API key. The list is empty if the API needs no key.
     key: Vec<SecretName>,
     node: Arc<dyn NodeApi>,
     /// Latest list of models, as the API sent it; empty until the API has responded.
@@ -71,8 +71,8 @@ enum HostedApiError {
 const LIST_INTERVAL: Duration = Duration::from_mins(1);
 /// Pause after a request for the list that failed.
 const RETRY_INTERVAL: Duration = Duration::from_secs(15);
-/// Number of consecutive failed list requests after which the API counts as lost. A brief internet
-/// outage thus ends no agent.
+/// Number of consecutive failed list requests after which the API counts as lost. It is more than
+/// one, so that a brief internet outage does not end the agent.
 const MAX_FAILURES: u32 = 3;
 /// Maximum length of a list of models, in bytes. This is enough for thousands of models with
 /// descriptions.
@@ -177,7 +177,7 @@ impl HostedApi {
                 Some(ExitReason::NotStarted { error })
             }
             _ if is_lost => {
-                // The scheme of the URL serves as the name of the port.
+                // `Unhealthy` needs a port name, and an API has none. Use the scheme, like "https".
                 let port = self.url.split(':').next().unwrap_or_default().to_owned();
                 Some(ExitReason::Unhealthy { port, error })
             }
@@ -207,7 +207,7 @@ impl HostedApi {
             429 if !self.models().is_empty() => Ok(self.models()),
             400 | 401 | 403 => Err(HostedApiError::Misconfigured(self.key_refusal_text())),
             200 | 404 => Err(HostedApiError::Misconfigured(format!(
-                "{url} is no list of models: state the address that programs use for the API, \
+                "{url} is not a list of models: enter the address that programs use for the API, \
                  which often ends in /v1"
             ))),
             _ => Err(HostedApiError::Status(status)),
@@ -221,7 +221,7 @@ impl HostedApi {
             Some(name) => {
                 format!("{url} refuses the key: change the secret {name}")
             }
-            None => format!("{url} demands a key: give the agent a secret with it"),
+            None => format!("{url} requires a key: give the agent a secret with it"),
         }
     }
 
@@ -316,8 +316,8 @@ fn copy_client_headers(client_headers: &HeaderMap, headers: &mut HeaderMap) {
     headers.insert(CONTENT_TYPE, content_type);
 }
 
-/// Returns the URL of a client's request at the API `address`. Returns `None` unless the path runs
-/// a model, because the key also gives access to the owner's account.
+/// Maps a client's request to a URL at the API `address`. Only paths that run a model are allowed,
+/// and others yield `None`: with our key attached, they could give access to the owner's account.
 fn permitted_url(address: &str, target: &Uri) -> Option<Url> {
     let path = INFERENCE_PATHS.into_iter().find(|path| *path == target.path())?;
     let mut url = Url::parse(&format!("{address}{}", path.strip_prefix("/v1")?)).ok()?;

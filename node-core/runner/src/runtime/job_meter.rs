@@ -73,7 +73,8 @@ impl JobMeter {
 }
 
 impl JobUsage {
-    /// Adds the part of a group's `total_cpu` that is not counted yet, and the group's memory.
+    /// Adds a sample to the next measurement: the CPU time that the group has used since its
+    /// previous sample, and its memory. Either may be unknown.
     fn count(&mut self, group: i32, total_cpu: Option<Duration>, kib: Option<u64>) {
         let Some(job) = self.running.get_mut(&group) else { return };
         let measure = self.pending.entry(job.name.clone()).or_default();
@@ -89,12 +90,13 @@ impl JobUsage {
 }
 
 impl Drop for MeteredJob<'_> {
-    /// Counts the final CPU time, which the ended process keeps until it is waited for. Jobs that
-    /// are shorter than the interval of measurements would otherwise be missed.
+    /// Counts the job's final CPU time, which can still be read until the process is reaped.
+    /// Otherwise we would miss jobs that start and end between two measurements.
     fn drop(&mut self) {
         let total_cpu = cpu_of_process(self.group);
         let mut jobs = self.meter.0.lock();
-        jobs.count(self.group, total_cpu, None);
+        let no_memory = None;
+        jobs.count(self.group, total_cpu, no_memory);
         jobs.running.remove(&self.group);
     }
 }

@@ -22,7 +22,7 @@ use crate::{
     process_guard::NOT_STARTED,
 };
 
-/// Id of the `initialize` request; ids of calls follow.
+/// Id of the `initialize` request. Later requests count up from it.
 pub(crate) const INITIALIZE: u64 = 0;
 
 /// Method that exports the state of a program, as any JSON.
@@ -30,8 +30,8 @@ pub(crate) const SNAPSHOT: &str = "covey/snapshot";
 /// Method that restores a state, given in the parameter `state`.
 pub(crate) const RESTORE: &str = "covey/restore";
 
-/// Method that offers the state of a duplicate instance, which lost the agent's name, in the
-/// parameter `state`.
+/// Method that offers a program the state of a duplicate instance, in the parameter `state`. If an
+/// agent has run twice, as in a network partition, the surviving instance can merge the two states.
 pub(crate) const MERGE: &str = "covey/merge";
 
 /// Parsed line of a program's output.
@@ -41,7 +41,7 @@ pub(crate) enum ProgramMessage {
     Answer { id: Option<u64>, result: Result<Bytes, LocalCallError> },
     /// Text for the agent's log: a `log` notification, or a line that is not a message.
     Log(String),
-    /// Request to the node; the id is JSON as written by the program, the parameters are JSON text.
+    /// Request to the node. `id` and `params` are JSON text, exactly as the program wrote them.
     Request { id: String, method: String, params: Bytes },
     /// Request that cannot be parsed, and the reason.
     Unreadable { id: String, reason: String },
@@ -151,8 +151,11 @@ struct NotStartedParams {
     error: String,
 }
 
-/// Parses a line as JSON-RPC 2.0, and tolerates common deviations: an error beside a null result,
-/// as text, or without a code; numbers written as floats; a byte order mark; invalid UTF-8.
+/// Parses a line as JSON-RPC 2.0, and tolerates these common deviations:
+///
+/// - an error that is plain text, has no code, or comes together with `"result": null`
+/// - integers written as floats, such as `"id": 1.0`
+/// - a byte order mark, and invalid UTF-8
 pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
     let text = decode(&line.bytes);
     let text = text.trim_start_matches('\u{feff}').trim();
@@ -263,7 +266,7 @@ fn last_id(text: &str) -> Option<&RawValue> {
     serde_json::from_str(id).ok()
 }
 
-/// Parses the error of an agent, in any form.
+/// Parses the `error` member of a response, which may be an object or any other JSON value.
 fn parse_error(error: &RawValue) -> LocalCallError {
     let mut members = MessageMembers::default();
     // An error that is not an object has no members, and becomes the message as a whole.
@@ -379,7 +382,8 @@ pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &st
 
 /// Encodes the notification that asks a program to exit.
 pub(crate) fn shutdown() -> Vec<u8> {
-    finish_notice(begin("shutdown", b""))
+    let no_params = b"";
+    finish_notice(begin("shutdown", no_params))
 }
 
 /// Encodes the response to a program's request; `id` is JSON as written by the program.

@@ -1,8 +1,10 @@
-//! Dispatch of an instance to its runtime.
+//! Runs each instance with the runtime that fits it: a program, containers, or an *endpoint* (an
+//! existing server that Covey only monitors and forwards requests to).
 //!
 //! The host calls `start_programs` once, and then `run_process` or `follow_endpoint` for each
-//! instance that is not built in. The containers of a stack can outlive their instance (H5): the
-//! instance then *detaches* from them, and the next instance may *attach* to them.
+//! instance that is not built in. A stack's containers can outlive their instance, for example
+//! while the node restarts. The instance then *detaches* from them, and the next instance may
+//! *attach* to them.
 
 use std::{fs, sync::Arc};
 
@@ -36,10 +38,11 @@ pub(crate) fn start_programs(
     #[cfg(target_os = "macos")]
     crate::login_shell::search_path();
 
-    // The port of the last run may belong to another user by now, who must not be sent a token.
-    // The file is missing at the first start.
+    // Delete the address that the node's previous run has published. Another user may be listening
+    // on that port by now, and clients would send them their token. The file may not exist.
     let _ = fs::remove_file(HostConfig::address_file(&config.home));
 
+    // If the node was killed, it may have left processes behind, or paused for a snapshot.
     #[cfg(target_os = "linux")]
     crate::process_guard::daemons::kill_orphans_below(&config.data_dir);
     tree::resume_below(&config.data_dir);
@@ -64,8 +67,8 @@ pub(crate) fn start_programs(
     programs
 }
 
-/// Runs a program or containers until their end, between the preparation of their data folder and
-/// its last snapshot. Calls `started` once they accept calls or connections.
+/// Prepares the data folder, runs the program or containers until they end, and takes the folder's
+/// last snapshot. Calls `started` once they accept calls or connections.
 ///
 /// Returns the exit reason, and `true` if a message was in progress.
 pub(crate) async fn run_process(
@@ -80,6 +83,7 @@ pub(crate) async fn run_process(
     // This is asked anew at each step, because containers start and stop in between.
     let has_containers = || programs.stacks.get(&instance.name).is_some();
 
+    // Only one instance or clean-up task at a time may control a stack's containers.
     let _stack_lock = if instance.outlives_node || has_containers() {
         Some(programs.stacks.lock_of(&instance.name).lock_owned().await)
     } else {
@@ -90,12 +94,15 @@ pub(crate) async fn run_process(
         Ok(start) => start,
         Err(reason) => {
             stop_unless_detaching(host, context).await;
-            return (reason, false);
+            let was_handling = false;
+            return (reason, was_handling);
         }
     };
 
     let (reason, was_handling) = match &context.spec.runtime {
         Runtime::Project(services) => {
+            // If running containers are updated, the project awaits this future to take the
+            // snapshot that a failed update is rolled back to.
             let begin_trial = Box::pin(async move {
                 match (&agent.folder, attached_start) {
                     (Some(folder), Some(start)) => folder.begin_trial(host, instance, start).await,
@@ -105,14 +112,16 @@ pub(crate) async fn run_process(
             let reason =
                 project::run_to_end(programs, context, services, orders, started, begin_trial)
                     .await;
-            (reason, false)
+            let was_handling = false;
+            (reason, was_handling)
         }
         Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {
             run::run_to_end(programs, context, agent.mcp.as_ref(), orders, started).await
         }
     };
 
-    // H5: the data folder stays open for as long as containers may write to it.
+    // Containers that are still running may write to the data folder, so it has to stay marked as
+    // open, which means in use (invariant H5 in the crate's documentation).
     if has_containers() {
         if let Some(folder) = &agent.folder {
             folder.detach(host, instance).await;
@@ -136,8 +145,8 @@ pub(crate) async fn run_process(
 
 /// Stops any containers that the instance cannot take over, and prepares the data folder.
 ///
-/// Returns the folder's `DataStart` only if the instance attaches to running containers, under
-/// which the folder has stayed open.
+/// Returns `Some` only if the instance attaches to running containers that have a data folder. The
+/// value says which data the node has chosen for this start.
 async fn prepare(
     host: &HostInner,
     agent: &RunningAgent,
@@ -163,7 +172,7 @@ async fn prepare(
     Ok(None)
 }
 
-/// Stops the containers that an instance has not taken over before its end.
+/// Stops the agent's remaining containers, unless they are meant to outlive this instance.
 async fn stop_unless_detaching(host: &HostInner, context: RunContext<'_>) {
     if !context.instance.is_detaching() {
         // A stop that fails is tried again later.
@@ -171,7 +180,7 @@ async fn stop_unless_detaching(host: &HostInner, context: RunContext<'_>) {
     }
 }
 
-/// Follows the server of an endpoint until it is unusable, or an order ends the instance. Calls
+/// Monitors an endpoint's server until it is unusable, or an order ends the instance. Calls
 /// `started` once the server answers.
 pub(crate) async fn follow_endpoint(
     agent: &RunningAgent,
@@ -185,7 +194,7 @@ pub(crate) async fn follow_endpoint(
         EndpointServer::Api(api) => api.run_to_end(orders, log, started).await,
         EndpointServer::Mcp(remote) => {
             let Some(mcp) = &agent.mcp else {
-                return ExitReason::NotStarted { error: "it is no MCP server".to_owned() };
+                return ExitReason::NotStarted { error: "it is not an MCP server".to_owned() };
             };
 
             // Without the box, this large future would enlarge the future of every instance.

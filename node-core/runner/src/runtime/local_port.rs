@@ -28,7 +28,7 @@ pub(crate) struct LocalPort {
     name: String,
     pub(crate) number: u16,
     pub(crate) protocol: PortProtocol,
-    /// `true` if the engine of a container publishes the port.
+    /// `true` if the server runs in a container, and the engine forwards this port to it.
     pub(crate) is_published: bool,
     health: HealthCheck,
 }
@@ -90,7 +90,8 @@ impl LocalPort {
         let mut failures = 0;
 
         loop {
-            let is_late = timer::pause(interval).await > interval / 2;
+            let timer_lateness = timer::pause(interval).await;
+            let is_late = timer_lateness > interval / 2;
             match self.check().await {
                 Ok(()) => failures = 0,
                 Err(_) if is_late => {}
@@ -138,11 +139,13 @@ impl LocalPort {
         let limit = self.health.timeout_ms.map_or(self.interval(), Duration::from_millis);
 
         match timeout(limit, self.probe()).await {
+            // The connection succeeded, and the HTTP status is good if the check asks for one.
             Ok(Ok(None | Some(100..=399))) => Ok(()),
             Ok(Ok(Some(status))) => Err(format!("status {status}")),
             Ok(Err(error)) => Err(error.to_string()),
-            // Loopback refuses a connection at once if no server listens. A timeout therefore means
-            // a busy server with a full backlog, which earlier checks alone may have filled.
+            // A check that only connects passes even on a timeout. If no server were listening,
+            // loopback would have refused at once. So the server is there, but its backlog is full,
+            // possibly just from our earlier checks.
             Err(_) if self.health.path.is_none() => Ok(()),
             Err(_) => Err(format!(
                 "no answer within {limit:?}; a server that is busy for longer needs `--health-timeout`"

@@ -5,6 +5,9 @@
 //! program's standard input. The task that reads the program's output passes each response to
 //! `answer`, which wakes the caller. Until a call is begun, it can be withdrawn and safely sent
 //! elsewhere.
+//!
+//! Each message from a caller occupies a *slot* until it is done, which limits how many can pile
+//! up. The host's own requests, such as exporting the program's state, need no slot.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -79,16 +82,20 @@ pub(crate) struct InputLine {
 /// Message that the program has not begun.
 #[derive(Debug)]
 enum QueuedMessage {
-    /// Request without its id and terminator, and the waiting caller.
+    /// Encoded request, which still lacks its id and line end, and the caller that waits for it.
     Call(Vec<u8>, MailboxWaiter),
-    /// Complete line.
+    /// Notification, which expects no response and is ready to be written.
     Notice(InputLine),
 }
 
-/// Responses without a usable id, and the calls that were in progress when they came.
+/// Responses without a usable id, which we match to their calls by elimination.
+///
+/// Suppose calls 1 and 2 are in progress when such a response arrives. If the program then answers
+/// call 2 properly, the earlier response must have been for call 1.
 #[derive(Debug, Default)]
 struct UnmatchedAnswers {
     results: VecDeque<Result<Bytes, LocalCallError>>,
+    /// Ids of the unanswered calls that the responses could belong to.
     calls: BTreeSet<u64>,
 }
 
@@ -217,7 +224,7 @@ impl Mailbox {
         self.request(json_rpc::RESTORE, &params).await.map(drop)
     }
 
-    /// Offers the program the state of a duplicate instance that lost the agent's name.
+    /// Offers the program the state of a duplicate instance of its agent, to merge with its own.
     pub(crate) fn merge(&self, state: &AgentState) -> Result<PendingMerge, LocalCallError> {
         let params = [br#"{"state":"#, &*state.0, b"}"].concat();
         self.enqueue_priority(json_rpc::MERGE, &params)
@@ -277,9 +284,8 @@ impl Mailbox {
         self.match_answers();
     }
 
-    /// Records a response without a usable id. It is delivered once its call is known by
-    /// elimination, because the other calls in progress got their responses. Returns `false` if no
-    /// call is in progress.
+    /// Keeps a response without a usable id until we can tell which call it is for; see
+    /// `UnmatchedAnswers`. Returns `false` if no call is in progress.
     pub(crate) fn answer_without_id(&self, result: Result<Bytes, LocalCallError>) -> bool {
         let mut state = self.0.lock();
         let calls: Vec<_> = state.in_progress.keys().copied().collect();
@@ -295,11 +301,11 @@ impl Mailbox {
         true
     }
 
-    /// Delivers the responses without a usable id whose calls are known.
+    /// Delivers each unmatched response whose call can be identified by now.
     fn match_answers(&self) {
         loop {
             // The lock must be released before `deliver` takes it again.
-            let next = self.0.lock().unmatched.next();
+            let next = self.0.lock().unmatched.pop_match();
             let Some((id, result)) = next else { return };
             self.deliver(id, result);
         }
@@ -325,8 +331,8 @@ impl Mailbox {
             Ok(response) => response.len(),
             Err(error) => error.size(),
         };
-        // Requests of the host have no slot and no size limit here, because an exported state may
-        // be larger.
+        // The size limit applies only to callers, recognized by their slot. The host's own requests
+        // are exempt, because an exported state may be larger.
         let result = if slot.is_some() && size > LocalCall::MAX_SIZE {
             Err(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE })
         } else {
@@ -400,6 +406,7 @@ impl Mailbox {
         self.close();
 
         let mut state = self.0.lock();
+        // If the program never started, nobody took the receiver. Drop it with any waiting lines.
         state.receiver = None;
         let calls = std::mem::take(&mut state.in_progress);
         drop(state);
@@ -410,9 +417,10 @@ impl Mailbox {
 }
 
 impl UnmatchedAnswers {
-    /// Pairs the oldest unmatched response with the oldest candidate call, once no more candidate
-    /// calls are left than responses.
-    fn next(&mut self) -> Option<(u64, Result<Bytes, LocalCallError>)> {
+    /// Removes the oldest response, and returns it with the id of the oldest candidate call.
+    /// Returns `None` while there are more candidates than responses, because we cannot tell yet
+    /// which of them were answered.
+    fn pop_match(&mut self) -> Option<(u64, Result<Bytes, LocalCallError>)> {
         if self.calls.len() > self.results.len() {
             return None;
         }

@@ -46,7 +46,7 @@ pub(crate) use stdio::{read, write};
 #[derive(Debug)]
 pub(crate) struct McpServer {
     transport: McpTransport,
-    /// Notifications that concern no request, as lines.
+    /// Encoded notifications that are not about a particular request, and so go to all clients.
     notices: broadcast::Sender<Bytes>,
     approvals: Approvals,
 }
@@ -72,7 +72,8 @@ struct McpRequest<'a> {
 /// Client that has asked for notifications about the progress of its request.
 #[derive(Debug)]
 struct ProgressClient {
-    /// Progress token that the client chose. The server sees the id of the request instead.
+    /// Progress token that the client chose. Two clients could choose the same token, so the server
+    /// gets our unique request id in its place.
     token: Box<RawValue>,
     /// Carries the notifications to the client.
     lines: mpsc::Sender<Vec<u8>>,
@@ -91,8 +92,8 @@ impl ProgressClient {
 /// Maximum length of a message in bytes. It is large because results may contain images and
 /// documents, and stays below the 16 MiB of a WebSocket frame.
 const MAX_MESSAGE_LEN: usize = 12 << 20;
-/// Error code for a request whose server was lost and may have executed it. No revision of MCP uses
-/// this code.
+/// Error code that means: we lost the server, and it may or may not have executed the request. No
+/// revision of MCP uses this code.
 const SERVER_LOST: i64 = -32_099;
 /// Number of notifications that are buffered for a slow client. The client misses any further ones.
 const NOTIFICATION_CAPACITY: usize = 16;
@@ -103,7 +104,7 @@ impl McpServer {
         Self::new(spec, McpTransport::Stdio { session: StdioSession::default(), mailbox })
     }
 
-    /// Creates a server at `endpoint`, or with `None` at a port of its instance.
+    /// Creates a server that is reached over HTTP: at `endpoint`, or else at the agent's own port.
     pub(crate) fn on_http(spec: &AgentSpec, endpoint: Option<HttpTarget>) -> Self {
         Self::new(spec, McpTransport::Http { session: HttpSession::default(), endpoint })
     }
@@ -170,7 +171,8 @@ async fn serve_client(
 ) -> io::Result<()> {
     let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
-    writer.write_all(&json_rpc::answer("0", server.describe(instance).await)).await?;
+    let initialize_id = "0";
+    writer.write_all(&json_rpc::answer(initialize_id, server.describe(instance).await)).await?;
 
     // Pass on the server's notifications until the client sends its request.
     let mut lines = Lines::new(reader, MAX_MESSAGE_LEN);
@@ -224,7 +226,8 @@ async fn serve_client(
 /// Tells a client that its request did not reach the server and may be repeated, and closes the
 /// connection.
 async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
-    client.write_all(&json_rpc::answer("null", Err(failure("the server is stopping")))).await?;
+    let no_id = "null";
+    client.write_all(&json_rpc::answer(no_id, Err(failure("the server is stopping")))).await?;
     client.shutdown().await
 }
 
@@ -261,8 +264,10 @@ pub(crate) async fn call_tool(
     call_result(response, instance.is_stopping())
 }
 
-/// Converts the response of a tool to the result of a call. A lost server becomes `Crashed` and not
-/// an error of the agent, which would imply that the call had no effect.
+/// Converts a tool's response to the result of a call.
+///
+/// A lost server is reported as `Crashed`. An ordinary agent error would tell the caller that the
+/// call had no effect, and we do not know that.
 fn call_result(response: NodeApiResult, is_stopping: bool) -> Result<Bytes, LocalCallError> {
     match response {
         Ok(result) => tool_value(&result),

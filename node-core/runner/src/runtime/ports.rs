@@ -29,8 +29,8 @@ pub(crate) struct AssignedPort {
     pub(crate) local: LocalPort,
     /// Name of the environment variable that holds the number.
     variable: String,
-    /// Number inside the container, whose engine publishes the port; `None` if the program listens
-    /// at the local number.
+    /// Port number inside the container, to which the engine forwards the local port. It is `None`
+    /// if the program itself listens at the local port.
     in_container: Option<u16>,
 }
 
@@ -57,8 +57,8 @@ pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramS
         let listener = match bind(requested_number).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
                 return Err(ProgramStartError::CannotRun(format!(
-                    "port {requested_number} is in use; end the other program, or let Covey choose a free \
-                     port, which the program gets as PORT"
+                    "port {requested_number} is in use; stop the other program, or let Covey \
+                     choose a free port, which the program gets as PORT"
                 )));
             }
             Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
@@ -103,8 +103,9 @@ pub(crate) async fn publish_project(
     /// Lowest port number that needs no privilege.
     const FIRST_UNPRIVILEGED: u16 = 1_024;
 
-    // `assign` tests a number by binding it. That test is skipped for privileged numbers, which the
-    // engine may open although the node may not, and for numbers that a service binds itself.
+    // `assign` tests a fixed number by binding it. That would be wrong for privileged numbers,
+    // which the engine may open although the node may not, and for numbers that a service binds
+    // itself. So we hide such numbers from `assign`, and put them back afterwards.
     let mut probes = ports.to_vec();
     for probe in &mut probes {
         let is_bound = project.bound_number(probe).is_some();
@@ -164,7 +165,7 @@ pub(crate) async fn watch_if_own<F: Future<Output = ()>>(
         let number = port.local.number;
         let interval = port.local.interval().min(START_CHECK_INTERVAL);
         if !is_own_listener(number, group, interval).await {
-            let error = format!("another program listens at its port {number}");
+            let error = format!("another program is listening on its port {number}");
             // Sending fails only if the instance has already ended.
             let _ = signals.send(Signal::Failed(ExitReason::NotStarted { error })).await;
             return;
@@ -174,8 +175,8 @@ pub(crate) async fn watch_if_own<F: Future<Output = ()>>(
     watch(ports, signals).await;
 }
 
-/// Signals the start of a program that accepts no messages, once its ports have passed their
-/// checks.
+/// Signals `Ready` once the ports are healthy, and then keeps watching them. This is for programs
+/// that do not speak JSON-RPC, and so cannot report their start themselves.
 pub(crate) async fn watch_start(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal>) {
     wait_for_start(&ports).await;
     if signals.send(Signal::Ready).await.is_ok() {
@@ -198,7 +199,7 @@ pub(crate) async fn watch(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal
     let _ = signals.send(Signal::Failed(reason)).await;
 }
 
-/// Waits until a program that accepts no messages counts as started.
+/// Waits until all ports are healthy, or for `SETTLE_TIME` if there are no ports.
 pub(crate) async fn wait_for_start(ports: &[AssignedPort]) {
     if ports.is_empty() {
         sleep(SETTLE_TIME).await;

@@ -17,20 +17,20 @@ use super::{
 };
 use crate::{cpu_limit, requirement_check::RequirementCheck};
 
-/// Validity of a check that found the image. A longer time would miss a pruned image, and a shorter
-/// time would keep an engine awake that systemd starts on demand.
+/// How long we trust that the engine has an image. With a longer time we would be slow to notice a
+/// pruned image. With a shorter one, an engine that systemd starts on demand would never go idle.
 const LOCAL_IMAGE_TTL: Duration = Duration::from_hours(1);
 /// Validity of a check that found the image in its registry. Registries limit the requests of
 /// anonymous users to some dozens an hour.
 const REGISTRY_IMAGE_TTL: Duration = Duration::from_hours(24);
-/// Validity of a check that did not find the image, or got no clear response. A person may be
-/// providing the image.
+/// Validity of a check that did not find the image, or got no clear response. It is short, because
+/// the user may be building or pulling the image right now.
 const MISSING_IMAGE_TTL: Duration = Duration::from_mins(5);
 /// Validity of a check that reached the engine. A dead engine goes unnoticed for this long.
 const ENGINE_TTL: Duration = Duration::from_secs(15);
-/// Validity of a check of the engine's disk. Podman needs most of a second to name its folder.
+/// Validity of a check of the engine's disk. Just asking Podman for its folder takes almost 1 s.
 const ENGINE_SPACE_TTL: Duration = Duration::from_mins(1);
-/// Validity of a check that found the ports free. Each stack costs a list of all containers.
+/// Validity of a check that found the ports free. Each such check has to list all containers.
 const FREE_PORTS_TTL: Duration = Duration::from_mins(1);
 /// Cause of all requirements that are unmet for lack of an engine.
 const NO_ENGINE: &str = "neither Podman nor Docker can be reached";
@@ -38,8 +38,8 @@ const NO_ENGINE: &str = "neither Podman nor Docker can be reached";
 /// Checks a requirement. Starts no program, and pulls no image.
 pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
     let unmet = match requirement {
-        Requirement::Program { command, search_path: stated_path } => {
-            let folders = stated_path.clone().map(OsString::from).or_else(search_path);
+        Requirement::Program { command, search_path: configured_path } => {
+            let folders = configured_path.clone().map(OsString::from).or_else(search_path);
             check_program(command.clone(), folders).await
         }
         Requirement::Folder(folder) => match fs::metadata(folder).await {
@@ -84,26 +84,30 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
         },
     };
 
+    // The remaining results are not cached.
     RequirementCheck { unmet, valid_for: Duration::ZERO }
 }
 
 /// Returns why `command` cannot be run from the search path `folders`; `None` if it can.
 async fn check_program(command: String, folders: Option<OsString>) -> Option<String> {
-    let lookup =
-        spawn_blocking(move || files::find(Path::new("/"), &command, None, folders.as_deref()));
+    // The agent has no working folder and no files here yet, so only installed programs count.
+    let (working_folder, agent_file) = (Path::new("/"), None);
+    let lookup = spawn_blocking(move || {
+        files::find(working_folder, &command, agent_file, folders.as_deref())
+    });
 
     match lookup.await.ok()? {
         Err(ProgramStartError::Missing(program)) => {
             Some(format!("the program {} is not installed", program.command))
         }
         Err(ProgramStartError::CannotRun(cause)) => Some(cause),
-        // An I/O error may pass, and says nothing about the program.
+        // An I/O error may be temporary, and says nothing about the program.
         Ok(_) | Err(ProgramStartError::Io(_)) => None,
     }
 }
 
-/// Returns `path` as the cause if its disk is almost full. The cause leaves out the free space,
-/// because each change of a cause is sent to all members.
+/// Returns `path` as the cause if its disk is almost full. We leave out how much space is free:
+/// that number changes all the time, and every change of a cause is sent to all nodes.
 async fn check_space(path: String) -> Option<String> {
     let check = spawn_blocking(move || {
         // The node may be unable to enter another user's folder. The parent of such a folder is

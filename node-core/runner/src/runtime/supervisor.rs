@@ -22,6 +22,7 @@ use crate::log::InstanceLog;
 /// Supervisor of one program or container, from its start until its end.
 #[derive(Debug)]
 pub(crate) struct Supervisor {
+    /// Reports from the tasks that watch the program's pipes and ports.
     pub(crate) signals: mpsc::Receiver<Signal>,
     /// Tells the task that writes the program's input that messages may follow `initialize`.
     /// `None` once the program has started.
@@ -76,6 +77,7 @@ impl Supervisor {
                 () = &mut ended => return Verdict::Ended,
                 Some(signal) = self.signals.recv() => match signal {
                     Signal::Failed(reason) => {
+                        // Dropping `ready` releases the writer, so that it can send `shutdown`.
                         self.ready = None;
                         context.instance.refuse_calls();
                         return Verdict::Stop(context.spec.stop_grace(), reason);
@@ -85,6 +87,7 @@ impl Supervisor {
                 order = orders.recv() => match order {
                     Some(TerminateOrder::Kill(reason)) => return Verdict::Kill(reason),
                     Some(TerminateOrder::Stop(grace)) => {
+                        // As above, this releases the writer.
                         self.ready = None;
                         return Verdict::Stop(grace, ExitReason::Stopped);
                     }
@@ -141,6 +144,7 @@ pub(crate) async fn wait_for_kill_order(orders: &mut mpsc::Receiver<TerminateOrd
     loop {
         match orders.recv().await {
             Some(TerminateOrder::Stop(_)) => {}
+            // A kill without a specific cause means that the stop has taken too long.
             Some(TerminateOrder::Kill(ExitReason::Stopped)) | None => {
                 return ExitReason::stop_timeout(start.elapsed());
             }
@@ -168,8 +172,8 @@ pub(crate) fn stop_reason(
     }
 }
 
-/// Turns the exit of a program that never finished starting into `ExitReason::CannotRun` if the
-/// program cannot run on this node.
+/// Examines the exit of a program that never finished starting. If it shows that the program cannot
+/// work on this node, the reason becomes `ExitReason::CannotRun`, so that another node is tried.
 ///
 /// Shells and `env` exit with 127 for a missing program and with 126 for a non-executable one. A
 /// container whose image is for another architecture is recognized by its last log line.
@@ -204,7 +208,7 @@ fn describe_timeout(context: RunContext<'_>) -> String {
         });
 
         return format!(
-            "it did not {} within {limit:?}; it gets the number as PORT, and may be given longer \
+            "it did not {} within {limit:?}; it must use the port in $PORT, or may need more time \
              (`--start-timeout`, `limits.start_ms`)",
             expectations.collect::<Vec<_>>().join(" and ")
         );
@@ -212,6 +216,6 @@ fn describe_timeout(context: RunContext<'_>) -> String {
 
     format!(
         "it did not answer `initialize` within {limit:?}; it has to flush its output after each \
-         line, and may be given longer (`--start-timeout`, `limits.start_ms`)"
+         line, or may need more time (`--start-timeout`, `limits.start_ms`)"
     )
 }

@@ -30,8 +30,8 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
     /// Returns the paths in the data folder to which services may write.
     fn data_paths(&self) -> BTreeSet<String>;
 
-    /// Pauses the containers that write to any data path that is not in `idle`. After an error, no
-    /// container is paused.
+    /// Pauses the containers that write to the data folder, except those that write only to the
+    /// `idle` paths. After an error, no container is paused.
     fn pause<'a>(&'a self, idle: &'a BTreeSet<String>) -> BoxFuture<'a, Result<(), String>>;
 
     /// Ends the pause. Fails if a container has run during it.
@@ -41,7 +41,8 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
     fn act<'a>(&'a self, name: &'a str, action: ServiceAction)
     -> BoxFuture<'a, Result<(), String>>;
 
-    /// Prepares a command in the container of its service. The error lists the services.
+    /// Prepares a command to run in a service's container. If no service matches, the error lists
+    /// the services to choose from.
     fn exec(
         &self,
         command: ExecCommand,
@@ -63,4 +64,4 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
 pub(crate) type PreparedExec = BoxFuture<'static, Result<ExecOutput, ProgramStartError>>;
 
 /// Error text for a command that names a service, although its agent is not a stack.
-pub(crate) const NO_SERVICES: &str = "the agent is no stack, and has no services";
+pub(crate) const NO_SERVICES: &str = "the agent is not a stack, so it has no services";

@@ -46,7 +46,8 @@ pub(super) fn enter(sandbox: &Sandbox) -> io::Result<()> {
     // Landlock has set `no_new_privs`, so not even root regains capabilities by `execve`.
     let empty = CapabilitySet::empty();
     let no_capabilities = CapabilitySets { effective: empty, permitted: empty, inheritable: empty };
-    set_capabilities(None, no_capabilities)?;
+    let this_thread = None;
+    set_capabilities(this_thread, no_capabilities)?;
 
     let filter = system_call_filter().map_err(io::Error::other)?;
     seccompiler::apply_filter(&filter).map_err(io::Error::other)
@@ -110,6 +111,7 @@ fn allow(
 /// sockets of a container engine and of the user's session would let it start programs outside of
 /// the sandbox.
 fn system_call_filter() -> Result<BpfProgram, BackendError> {
+    // In `socket` and `socketpair`, argument 0 is the domain, and argument 1 is the type.
     let unix_domain = argument_rule(0, SeccompCmpOp::Eq, libc::AF_UNIX)?;
     let datagram = argument_rule(1, SeccompCmpOp::MaskedEq(SOCKET_TYPE_MASK), libc::SOCK_DGRAM)?;
     let raw = argument_rule(1, SeccompCmpOp::MaskedEq(SOCKET_TYPE_MASK), libc::SOCK_RAW)?;

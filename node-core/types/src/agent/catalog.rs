@@ -1,9 +1,23 @@
 //! Catalog of one agent's data on one node: snapshots, the folder, and the last known holder.
 //!
-//! The *holder* is the node that used the agent's data folder last, and the *standby* is the member
-//! that would take over from it. A *tip* is a snapshot without a descendant, so two tips of one
-//! data set are a conflict. The catalog does no I/O: the runner reads and writes the files, records
-//! the result here, and persists the catalog. See `docs/internals/data.md` for the design.
+//! The catalog does no I/O: the runner reads and writes the files, records the result here, and
+//! persists the catalog. See `docs/internals/data.md` for the design. These terms are used below:
+//!
+//! - The *holder* is the node that used the agent's data last, and the *standby* is the member that
+//!   would take over from it. The *term* goes up when the holder changes, and the *round* when the
+//!   same holder starts again.
+//! - The data folder is *open* while it may have changes that are in no snapshot. It is *closed*
+//!   once the program has stopped and its last snapshot is taken.
+//! - A *version* is a version vector. Each of its entries belongs to a *writer*, a random id for
+//!   one unbranched line of snapshots. An *amendment* is a snapshot that keeps its version, because
+//!   only file metadata has changed.
+//! - A *tip* is a snapshot without a descendant. Two tips of the same data are the *sides* of a
+//!   conflict. The agent continues with one side, which *overrules* the other.
+//! - A holder that has restarted is *provisional* until it learns that the standby has not taken
+//!   over meanwhile; see [`Confirmation`].
+//! - A *trial* is the time in which an update of the agent may still fail and be rolled back.
+//! - A *replacement* overwrites the agent's files, either from an old snapshot (a *restore*) or
+//!   with files from the user (a *put*).
 
 mod edits;
 mod recovery;
@@ -36,11 +50,11 @@ use crate::{
     time::Wall,
 };
 
-/// Catalog of one agent's data on one node. The host persists each change of the catalog before
+/// Catalog of one agent's data on one node. The runner persists each change of the catalog before
 /// acting on the change or reporting it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Catalog {
-    /// Number of changes of the catalog; orders the reports of the host.
+    /// Counts the changes to the catalog, so that the runner's reports can be put in order.
     pub revision: u64,
     /// Snapshots with all of their files on this node, in the order of their arrival.
     pub snapshots: Vec<DataSnapshot>,
@@ -50,28 +64,32 @@ pub struct Catalog {
     pub holder: Option<Holder>,
     /// Patterns of the files in the folder that snapshots leave out.
     pub exclude: Vec<String>,
-    /// Patterns of the excluded files that were set aside on this node, and still are.
+    /// Exclude patterns whose files this node has moved aside, so that they were not deleted along
+    /// with the folder.
     #[serde(default)]
     pub stashed: BTreeSet<String>,
-    /// `true` if parts of the folder are the original folders or volumes of a stack.
+    /// `true` if the data includes a compose stack's own folders or volumes, used where they are.
     #[serde(default)]
     pub has_originals: bool,
-    /// Latest change that this node made since its start.
+    /// Change made by this node's latest snapshot. The next snapshot continues with the same
+    /// writer, so setting this to `None` forces a new writer.
     last_change: Option<Change>,
     /// Value of [`Capture::boot_time`] at `last_change`; reveals a jump of the clock.
     #[serde(default)]
     boot_time: Wall,
-    /// Snapshots that are known to have had a descendant. They are remembered because a later
-    /// version may have dropped their writer, and then no longer proves the ancestry.
+    /// Snapshots that are known to have had a descendant. Versions drop their oldest writers, after
+    /// which they no longer prove that they descend from an old snapshot. Without this set, such a
+    /// snapshot would look like a conflict.
     #[serde(default)]
     ancestors: BTreeSet<SnapshotId>,
     /// Copies on other members, as this node last saw them.
     #[serde(default)]
     pub copies: KnownCopies,
-    /// [`DataStart::conflicts`] of the latest start, for the next snapshots.
+    /// Sides that had lost a conflict when the agent last started. New snapshots list them, so that
+    /// the decision cannot flip later.
     #[serde(default)]
     overruled: Vec<Change>,
-    /// Trial that marks the next snapshots of the folder.
+    /// Trial that is in progress, which is recorded in each new snapshot.
     #[serde(default)]
     pub trial: Option<DataTrial>,
     /// Latest restore or put that this node has begun, and not abandoned.
@@ -82,11 +100,11 @@ pub struct Catalog {
     restore_sources: Vec<(SnapshotId, Wall)>,
 }
 
-/// Copies of an agent's data on other members, which may be absent by now.
+/// Copies of an agent's data on other members, which may be offline by now.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownCopies {
-    /// Writer of the latest copy on each member. Versions keep these writers, so that the copy is
-    /// recognized as an ancestor after any absence.
+    /// Writer of the latest snapshot on each member. We never drop these writers from a version.
+    /// Otherwise, a member that returns after months would seem to have a conflicting copy.
     pub writers: BTreeMap<NodeId, u64>,
     /// Member that would take over from this node.
     pub standby: Option<NodeId>,
@@ -97,17 +115,17 @@ pub struct KnownCopies {
 pub struct FolderState {
     /// Holder record of this node, which states whether the folder is open or closed.
     pub holder: Holder,
-    /// Version from which the files descend.
+    /// Version that the folder had at its latest snapshot, or that it was restored from.
     pub version: Version,
     /// `true` if the latest attempt at a snapshot failed.
     pub is_behind: bool,
     /// Whether this node knows that no other node took over while it was off.
     #[serde(default)]
     pub confirmation: Confirmation,
-    /// Selects the snapshot from which the files descend, among the snapshots of `version`.
+    /// Tells which snapshot the folder is based on, if `version` has several.
     #[serde(default)]
     pub amendment: Amendment,
-    /// `true` if the folder has [`OutsideEdits`] about which no person has decided.
+    /// `true` if the folder has [`OutsideEdits`] that still wait for a person's decision.
     #[serde(default)]
     pub has_edits: bool,
 }
@@ -131,7 +149,7 @@ impl FolderState {
     }
 }
 
-/// Files that were read from a folder for a snapshot, with the time and the cause of the reading.
+/// Result of reading the data folder, from which the catalog makes a snapshot.
 #[derive(Clone, Copy, Debug)]
 pub struct Capture {
     pub files: SnapshotFiles,
@@ -143,7 +161,8 @@ pub struct Capture {
     pub pause: Option<Duration>,
     /// `true` if the instance has served a client.
     pub has_served: bool,
-    /// `true` if the changes are those that a program makes by starting or stopping.
+    /// `true` if the files changed only because the program started or stopped. Such changes lose a
+    /// conflict against real work.
     pub is_incidental: bool,
     /// Random writer id, used if the snapshot starts a new line of snapshots.
     pub writer: u64,
@@ -173,6 +192,7 @@ impl Catalog {
         let is_known_ancestor = self.ancestors.contains(&snapshot.id());
 
         self.snapshots.iter().rev().any(|other| {
+            // Skip the snapshot itself, and the earlier snapshots of the same version.
             if other.change == snapshot.change && other.amendment <= snapshot.amendment {
                 return false;
             }
@@ -192,7 +212,7 @@ impl Catalog {
         self.snapshots.iter().rev().find(|snapshot| snapshot.version == *version)
     }
 
-    /// Returns the snapshot from which the files of the folder descend.
+    /// Returns the snapshot that the data folder is based on.
     #[must_use]
     pub fn folder_snapshot(&self) -> Option<&DataSnapshot> {
         let FolderState { version, amendment, .. } = self.folder.as_ref()?;
@@ -208,13 +228,15 @@ impl Catalog {
     pub fn has_folder_for(&self, start: &DataStart) -> bool {
         let Some(folder) = &self.folder else { return false };
 
+        // If `start` has newer file metadata for the same version, a closed folder is out of date.
+        // An open folder is kept even then, because it may have changes that are in no snapshot.
         let is_amended = start.snapshot.as_ref().is_some_and(|snapshot| {
             snapshot.version == folder.version && snapshot.amendment > folder.amendment
         });
         folder.version.descends_from(&start.version()) && (folder.is_open() || !is_amended)
     }
 
-    /// Returns `true` if `files`, read from the folder, have the names and bytes of its version.
+    /// Returns `true` if `files` have the same names and contents as the folder's snapshot.
     #[must_use]
     pub fn is_unchanged(&self, files: &SnapshotFiles) -> bool {
         if let Some(snapshot) = self.folder_snapshot() {
@@ -225,8 +247,8 @@ impl Catalog {
         files.count == 0 && self.folder.as_ref().is_some_and(|folder| folder.version.is_empty())
     }
 
-    /// Returns the data with which another node continues from the folder; `None` unless the folder
-    /// is closed.
+    /// Returns what another node needs to continue with this node's data. Returns `None` if there
+    /// is no folder, or if it may still have changes that are in no snapshot.
     #[must_use]
     pub fn successor_start(&self) -> Option<DataStart> {
         let folder = self.folder.as_ref()?;
@@ -244,9 +266,10 @@ impl Catalog {
 
     /// Prepares a catalog that a starting node has read from its disk.
     ///
-    /// The disk may be a restored image, whose writer has made further snapshots that other members
-    /// store. The next snapshot therefore takes a new writer. The standby may also have taken over
-    /// meanwhile, so the folder is provisional.
+    /// The disk may have been restored from an old image. Other members may then have snapshots
+    /// that we made after that image, under our last writer. To keep new snapshots apart from
+    /// those, we switch to a new writer. The standby may also have taken over while we were off, so
+    /// the folder becomes provisional.
     pub fn after_restart(&mut self) {
         self.last_change = None;
 
@@ -256,8 +279,9 @@ impl Catalog {
         }
         folder.confirmation = Confirmation::Provisional;
 
-        // After a crash right after a snapshot, there is no later snapshot that would carry the
-        // mark, so the existing snapshot gets it.
+        // An open folder means that the node crashed. Normally, the next snapshot is marked as
+        // provisional. But if no file has changed since the last snapshot, there won't be a next
+        // one, so we mark the existing snapshot.
         if folder.is_open() {
             for snapshot in &mut self.snapshots {
                 if snapshot.version == folder.version && snapshot.term == folder.holder.term {
@@ -293,8 +317,9 @@ impl Catalog {
     /// Records a holder, unless a later one is known. The holder of another data set replaces the
     /// known one.
     pub fn record_holder(&mut self, holder: Holder) {
-        // A later `Open` record about this node raises the term and round of the folder's holder.
-        // The folder keeps its own state.
+        // If the record says that this node itself is the holder, with a later term or round, our
+        // folder adopts those numbers. Whether the folder is open is a fact about our own disk, so
+        // we don't take that from the record.
         if let Some(folder) = &mut self.folder
             && holder.state == HolderState::Open
             && holder.node == folder.holder.node
@@ -303,15 +328,15 @@ impl Catalog {
             let state = folder.holder.state.clone();
             folder.holder = Holder { state, ..holder };
             let folder_holder = folder.holder.clone();
-            self.raise_holder(folder_holder);
+            self.store_holder_if_later(folder_holder);
         } else {
-            self.raise_holder(holder);
+            self.store_holder_if_later(holder);
         }
     }
 
     /// Stores `holder` as the latest holder if it supersedes the known one, or belongs to another
     /// data set.
-    fn raise_holder(&mut self, holder: Holder) {
+    fn store_holder_if_later(&mut self, holder: Holder) {
         let is_latest = match &self.holder {
             Some(current) => current.set != holder.set || holder.supersedes(current),
             None => true,
@@ -321,17 +346,18 @@ impl Catalog {
         }
     }
 
-    /// Treats files of unknown lineage, such as those of a lost catalog, as changes to the empty
-    /// folder.
+    /// Takes over a data folder whose history is unknown, for example because the catalog was lost.
+    /// We treat it as an empty folder whose files have not been snapshotted yet.
     pub fn adopt_folder(&mut self, me: NodeId, set: DataSetId) {
         let version = Version::empty(set);
         let state = HolderState::Closed(version.clone());
+        // Real terms begin at 1, so any other holder supersedes this record.
         let holder = Holder { set, node: me, term: 0, round: 0, state };
         self.folder = Some(FolderState { is_behind: true, ..FolderState::new(holder, version) });
     }
 
     /// Makes `me` the holder, before its program starts. Unless [`Self::has_folder_for`] is `true`,
-    /// the folder has been replaced by the files of `start`.
+    /// the caller must already have replaced the folder with the files of `start`.
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
         let holder = self.become_holder(me, start, HolderState::Open);
         let term = holder.term;
@@ -340,12 +366,13 @@ impl Catalog {
         self.begin_trial(start, term);
     }
 
-    /// Gives the folder to `holder`, which is the new record of this node.
+    /// Updates the folder's state for a start. `holder` is this node's new holder record.
     fn open_folder(&mut self, holder: Holder, start: &DataStart) {
         if self.has_folder_for(start)
             && let Some(folder) = &mut self.folder
         {
-            // Doubts about a successor apply only to the term in which they arose.
+            // The folder may be provisional because another node might have taken over from our old
+            // term. That doubt does not carry over to a new term.
             if folder.holder.term != holder.term {
                 folder.confirmation = Confirmation::Confirmed;
             }
@@ -357,6 +384,7 @@ impl Catalog {
         if let Some(base) = &start.snapshot {
             folder.amendment = base.amendment;
 
+            // Recreating the folder from our own provisional snapshot does not confirm anything.
             let is_of_same_holder =
                 base.node == folder.holder.node && base.term == folder.holder.term;
             if is_of_same_holder && base.precedence.is_provisional {
@@ -366,12 +394,13 @@ impl Catalog {
         self.folder = Some(folder);
     }
 
-    /// Sets the trial that marks the next snapshots, if `start` belongs to an update, and labels
-    /// the snapshot of the folder as the way back from that update.
+    /// Begins a trial if `start` belongs to an update, and clears any earlier trial otherwise. Also
+    /// labels the folder's snapshot as the one to return to if the update is rolled back.
     fn begin_trial(&mut self, start: &DataStart, term: u64) {
         let base = self.folder_snapshot();
 
-        // An instance that restarts during a trial continues it, with the same way back.
+        // An instance that restarts during a trial continues that trial. A rollback must still
+        // return to the files from before the update, not to those from before the restart.
         if let Some(begun) = base.and_then(|base| base.trial)
             && start.trial == Some(begun.update)
         {
@@ -396,8 +425,10 @@ impl Catalog {
         self.trial.take_if(|trial| trial.update == update);
     }
 
-    /// Records `capture`, the files from before a trial, as a new snapshot, and returns the start
-    /// from it. The snapshot branches off before the trial, whose changes thus become a conflict.
+    /// Rolls back the data after a failed update, and returns the data to start the agent with.
+    ///
+    /// `capture` has the files from before the trial. They become a new snapshot that branches off
+    /// where the trial began, so whatever the trial wrote is kept as a conflict rather than lost.
     pub fn undo_trial(&mut self, me: NodeId, start: &DataStart, capture: &Capture) -> DataStart {
         let fork = start.fork.or(start.trial_to_undo().map(|trial| trial.position));
         self.put(me, &DataStart { fork, ..start.clone() }, capture);
@@ -411,29 +442,34 @@ impl Catalog {
         }
     }
 
-    /// Records a snapshot of the folder, unless the files equal those of its version.
+    /// Records a snapshot of the folder. The version normally changes only if the files have.
     pub fn capture(&mut self, capture: &Capture) {
         let has_same_files = self.is_unchanged(&capture.files);
         let capture =
             Capture { is_incidental: capture.is_incidental || has_same_files, ..*capture };
-        self.record(&capture, has_same_files && !self.has_overdue_changes());
+        let keeps_version = has_same_files && !self.has_overdue_changes();
+        self.record(&capture, keeps_version);
     }
 
-    /// Records a snapshot in which only access rights have changed. It is a new version, so that no
-    /// other side of a conflict replaces it unnoticed, but it loses to a side with real changes.
+    /// Records a snapshot in which only file permissions have changed.
+    ///
+    /// It gets a new version, so that a diverging copy shows up as a conflict instead of silently
+    /// replacing it. It is marked as incidental, so that it loses against real changes.
     pub fn capture_modes(&mut self, capture: &Capture) {
-        self.record(&Capture { is_incidental: true, ..*capture }, false);
+        let keeps_version = false;
+        self.record(&Capture { is_incidental: true, ..*capture }, keeps_version);
     }
 
-    /// Adds `capture` to the history of the folder, as a new version unless `is_unchanged`. Closes
-    /// the folder if the program no longer runs.
-    fn record(&mut self, capture: &Capture, is_unchanged: bool) {
+    /// Adds `capture` to the folder's history, as a new version unless `keeps_version`. Closes the
+    /// folder if the program no longer runs.
+    fn record(&mut self, capture: &Capture, keeps_version: bool) {
         let parent = self.folder_snapshot().cloned();
         let Some(mut folder) = self.folder.take() else { return };
 
-        if !is_unchanged {
-            // `Crashed` promises that at most one interval of changes followed the previous
-            // snapshot. That does not hold if the latest attempt at a snapshot failed.
+        if !keeps_version {
+            // A `Crashed` or incidental snapshot counts for little in a conflict, because it is
+            // assumed to hold only a few changes. If the previous snapshot failed, this one may
+            // hold much more, so we record it as an ordinary snapshot.
             let is_late = folder.is_behind && capture.cause == SnapshotCause::Crashed;
             let cause = if is_late { SnapshotCause::Stopped } else { capture.cause };
             let is_incidental = capture.is_incidental && !folder.is_behind;
@@ -453,7 +489,7 @@ impl Catalog {
         if capture.cause != SnapshotCause::Running {
             // A change to a closed folder starts a new round, so that the new holder record
             // supersedes the old one.
-            if !is_unchanged && !folder.is_open() {
+            if !keeps_version && !folder.is_open() {
                 folder.holder.round += 1;
             }
             folder.holder.state = HolderState::Closed(folder.version.clone());
@@ -494,7 +530,8 @@ impl Catalog {
         }
         self.put_after(me, start, base, capture);
 
-        // A side that a person has rolled back is reported only as a notice.
+        // In a rollback, the replaced data becomes the losing side of a conflict. A person asked
+        // for that, so we mark the side as undone, and it is reported only as a notice.
         if replacement.fork.is_some()
             && let Some(replaced) = &start.snapshot
             && let Some(result) = self.snapshots.last_mut()
@@ -506,15 +543,19 @@ impl Catalog {
         self.replacement = Some(ReplacementStage::Applied { id: replacement.id });
     }
 
-    /// Releases the files of the replacement `id`, unless it is applied.
+    /// Gives up the replacement `id` if it is only prepared, so that its files need not be kept.
     pub fn abandon_replacement(&mut self, id: u64) {
         self.replacement.take_if(|stage| stage.id() == id && stage.prepared_tree().is_some());
     }
 
-    /// Records files from a user as a child of `base`, with `me` as the holder. If `start` has a
-    /// fork, the snapshot branches off there instead, and overrules the snapshot of `start`.
+    /// Records files from a user as a child of `base`, with `me` as the holder.
+    ///
+    /// For a rollback, `start.fork` names an earlier position in the history. The new snapshot then
+    /// branches off there, and overrules the snapshot of `start`.
     fn put_after(&mut self, me: NodeId, start: &DataStart, mut base: Version, capture: &Capture) {
         let mut holder = self.become_holder(me, start, HolderState::Open);
+        // In a conflict, a person's change counts like serving a client. The agent did not write
+        // these files here, so they keep the parent's operating system, and belong to no trial.
         let capture = Capture { has_served: true, os: None, ..*capture };
         self.trial = None;
 
@@ -529,7 +570,8 @@ impl Catalog {
 
         let version = self.add_child(&base, start.snapshot.as_ref(), &holder, &capture);
 
-        // New files do not prove that no successor exists, so a provisional holder stays so.
+        // Putting files tells us nothing about whether the standby has taken over. So if the folder
+        // was provisional in this term, the new snapshot is too.
         if let Some(folder) = &self.folder
             && let Some(snapshot) = self.snapshots.last_mut()
         {
@@ -539,11 +581,11 @@ impl Catalog {
         }
 
         holder.state = HolderState::Closed(version);
-        self.raise_holder(holder);
+        self.store_holder_if_later(holder);
         self.prune();
     }
 
-    /// Deletes the snapshots `ids`, except the one from which the folder descends. If neither a
+    /// Deletes the snapshots `ids`, except the one that the folder is based on. If neither a
     /// snapshot nor a folder remains, the holder is forgotten too.
     pub fn forget(&mut self, ids: &[SnapshotId]) {
         let base = self.folder_snapshot().map(DataSnapshot::id);
@@ -573,8 +615,10 @@ impl Catalog {
         self.snapshots.iter().find(|snapshot| !required_ids.contains(&snapshot.id()))
     }
 
-    /// Makes `me` the successor of `start.predecessor`, and returns the new holder record. A node
-    /// that became known as the holder after `start` was decided keeps its later term.
+    /// Makes `me` the holder after `start.predecessor`, and returns the new holder record.
+    ///
+    /// We may have learned of an even later holder since `start` was decided. We deliberately don't
+    /// pick a term above that node's, because we are not continuing from its data.
     fn become_holder(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
         let folder_holder = self.folder.as_ref().map(|folder| &folder.holder);
         let own_records =
@@ -597,7 +641,7 @@ impl Catalog {
         };
 
         let holder = Holder { set: start.set, node: me, term, round, state };
-        self.raise_holder(holder.clone());
+        self.store_holder_if_later(holder.clone());
         self.overruled.clone_from(&start.conflicts);
         holder
     }
@@ -615,7 +659,8 @@ impl Catalog {
         let served =
             if capture.has_served { Some(change) } else { parent.and_then(|parent| parent.served) };
 
-        // The writers of copies on other members stay, so that these copies remain ancestors.
+        // Limit the size of the version, but keep the writers of other members' copies. We need
+        // those to recognize the copies as ancestors.
         let mut version = base.with(change);
         version.trim(|writer| self.copies.writers.values().any(|copied| *copied == writer));
 
@@ -640,20 +685,24 @@ impl Catalog {
         version
     }
 
-    /// Returns `true` if a program has made provisional changes that have to be established, which
-    /// takes a snapshot even of an idle folder.
+    /// Returns `true` if we need a new version even though no file has changed.
+    ///
+    /// Once a provisional holder has run for long enough, its changes should win a conflict. Other
+    /// nodes learn that only from a new snapshot, so we take one if the program has changed
+    /// anything since the node restarted.
     fn has_overdue_changes(&self) -> bool {
         let Some(folder) = &self.folder else { return false };
         if folder.confirmation != Confirmation::Overdue {
             return false;
         }
 
-        // The snapshot after a crash has only changes from before the restart of the node.
+        // A `Crashed` snapshot is taken after the restart, but its changes were made before it.
         let Some(snapshot) = self.folder_snapshot() else { return false };
         Some(snapshot.change) == self.last_change && snapshot.cause != SnapshotCause::Crashed
     }
 
-    /// Records the confirmation of `folder` in the snapshot that was added last.
+    /// Records in the newest snapshot whether the folder is provisional. If the folder has waited
+    /// long enough for its standby (`Overdue`), this snapshot makes it `Established`.
     fn mark_confirmation(&mut self, folder: &mut FolderState) {
         let Some(snapshot) = self.snapshots.last_mut() else { return };
 
@@ -687,6 +736,7 @@ impl Catalog {
             retained_ids.extend(self.retained_history(set));
         }
 
+        // Remember which snapshots are not tips, while their versions still prove it.
         let tip_ids = self.tips().map(DataSnapshot::id).collect();
         self.ancestors = &retained_ids - &tip_ids;
         self.snapshots.retain(|snapshot| retained_ids.contains(&snapshot.id()));
@@ -709,8 +759,8 @@ impl Catalog {
             ids.extend(snapshot.parent);
         }
 
-        // The latest snapshots from before updates stay beyond their week, because a wrong clock
-        // may have cut that week short.
+        // A snapshot from before an update is protected for a week. A wrong clock could end that
+        // week early, so we keep the latest few regardless of their age.
         let before_updates = newest_first().filter(|snapshot| snapshot.before_update.is_some());
         ids.extend(before_updates.take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id));
 

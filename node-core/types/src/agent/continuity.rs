@@ -3,6 +3,9 @@
 //! Renaming a volume or adding replicas looks harmless, but would start the agent with an empty
 //! folder. [`AgentSpec::check_continuity`] refuses such an edit, with a message that tells the user
 //! how to make the change safely.
+//!
+//! Several rules concern the *home* of a stack: the computer to which the paths in its compose file
+//! refer.
 
 use crate::{
     agent::{AgentSpec, Project, Runtime},
@@ -30,13 +33,15 @@ pub enum ContinuityError {
          places: save the files with `covey data get`, and start a new agent with `--data-from`"
     )]
     Runtime { name: Name },
-    /// The edit adds a data folder away from the files of the program: add it alone.
+    /// The edit gives a program its first data folder, but would start it away from the files that
+    /// it has written so far: add the folder in a separate edit.
     #[error(
         "{name} would start without the files that it wrote on {computer}: turn on `--keep-data` \
          while {computer} is on, and change the computer or the replicas afterwards"
     )]
     FirstFolder { name: Name, computer: String },
-    /// The edit changes between the data folder and a stated folder: start a new agent from a copy.
+    /// The edit switches the working folder between the data folder and one given with `--folder`:
+    /// start a new agent from a copy.
     #[error(
         "{name} would work in another folder, without the files that it wrote: leave `--folder` as \
          it is, or start a new agent and bring the files along with `covey data get` or `--data-from`"
@@ -54,19 +59,21 @@ pub enum ContinuityError {
          the mount on purpose, keep `{volume}:{path}` beside it; a later update may remove that"
     )]
     Path { service: String, volume: String, path: String },
-    /// The edit adds, drops or reclassifies a mount while the data is away: move the stack home.
+    /// The edit adds or drops a mount, or changes its class, while the newest data is not on the
+    /// home computer: move the stack home.
     #[error(
         "{mount} belongs to {computer}, but the newest data of {name} is on another computer: first \
          run `covey move {name} {computer}`, and then repeat this change"
     )]
     Away { name: Name, mount: String, computer: String },
-    /// The edit concerns the files of a home computer that is no member: replace that computer.
+    /// The edit concerns files on a home computer that is not in the cluster: choose a new home.
     #[error(
         "{mount} belongs to a computer that is not in this cluster: keep the paths as they were, \
          and first run `covey stack home {name}` on the computer that replaces it"
     )]
     HomeGone { name: Name, mount: String },
-    /// The edit changes the home computer, or reclassifies a mount without one: use a plan.
+    /// The edit changes the home computer, or changes a mount's class in a stack that has no home:
+    /// use `covey data mounts`.
     #[error(
         "{name} would not find the files of its mounts: leave `home` and `mounts` as they are, and \
          change a class with `covey data mounts`"
@@ -74,7 +81,7 @@ pub enum ContinuityError {
     Home { name: Name },
 }
 
-/// Volume or folder in a container.
+/// One mount of a volume or folder in a service's container.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct VolumeUse<'a> {
     service: &'a str,
@@ -88,7 +95,7 @@ struct VolumeUse<'a> {
 }
 
 impl AgentSpec {
-    /// Returns `true` for a program whose working folder ends with each instance.
+    /// Returns `true` for a program that gets a fresh working folder at each start.
     #[must_use]
     pub fn has_temporary_folder(&self) -> bool {
         self.data.is_none()
@@ -109,6 +116,8 @@ impl AgentSpec {
             }
         }
 
+        // A program works in its data folder unless the specification names another folder. After a
+        // switch between the two, it would no longer see its files.
         let name = self.name.clone();
         if let (Runtime::Program(old), Runtime::Program(new)) = (&previous.runtime, &self.runtime)
             && old.folder.is_some() != new.folder.is_some()
@@ -118,6 +127,7 @@ impl AgentSpec {
             return Err(ContinuityError::WorkingFolder { name });
         }
 
+        // The remaining rules protect an existing data folder.
         if previous.data.is_none() {
             return Ok(());
         }
@@ -136,7 +146,9 @@ impl AgentSpec {
     }
 }
 
-/// Returns `true` if the paths of both versions refer to one computer, or to none that matters.
+/// Returns `true` if the edit does not point the mounts at another computer's files.
+///
+/// If neither version has a home, the edit must not be one that needs a home.
 fn keeps_home(old: &Project, new: &Project) -> bool {
     match (old.home_of_mounts(), new.home_of_mounts()) {
         (Some(old), Some(new)) => old == new,
@@ -145,8 +157,9 @@ fn keeps_home(old: &Project, new: &Project) -> bool {
     }
 }
 
-/// Checks that each service, also under a new name, keeps the volumes to which it wrote. The
-/// volumes of a removed service stay in the data folder.
+/// Checks that each service keeps its writable volumes, even if the service was renamed.
+///
+/// Removing a whole service is allowed, because its volumes stay in the data folder.
 fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
     let new_uses = volume_uses(new);
     let old_uses = volume_uses(old);
@@ -170,17 +183,20 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
             }
         }
 
-        // A read-only mount at another path is the way to give up a volume on purpose.
+        // All is well if the volume is still mounted at the same path. A read-only mount at another
+        // path passes too, because that is how a user gives up a volume on purpose.
         if kept.iter().any(|after| after.path == before.path || !after.is_writable) {
             continue;
         }
 
-        // One folder of the computer may replace another, because people move such folders
-        // themselves, and then change the path.
+        // Another source at the same path hides the old files. We allow that only if neither source
+        // is one of the project's volumes, because people move their own folders by hand and then
+        // update the path.
         let is_replaced = others.iter().any(|after| {
             after.path == before.path && (before.is_own_volume || after.is_own_volume)
         });
         let is_dropped = has_service && before.is_own_volume && kept.is_empty();
+        // The volume is still mounted, but only at new paths.
         let is_moved = !kept.is_empty() && kept.iter().all(|after| !old_uses.contains(after));
 
         let service = before.service.to_owned();
@@ -189,7 +205,7 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
         if is_replaced || is_dropped {
             return Err(ContinuityError::Volume { service, volume, path });
         }
-        if is_moved && uses_same_paths(old, new, before.service) {
+        if is_moved && expects_same_paths(old, new, before.service) {
             return Err(ContinuityError::Path { service, volume, path });
         }
     }
@@ -197,8 +213,9 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
     Ok(())
 }
 
-/// Returns `true` if nothing in an edit can tell a service to look for its files elsewhere.
-fn uses_same_paths(old: &Project, new: &Project, service: &str) -> bool {
+/// Returns `true` if a service will look for its files where it did before, because the edit
+/// changes none of the settings that could point it elsewhere.
+fn expects_same_paths(old: &Project, new: &Project, service: &str) -> bool {
     let (Some(before), Some(after)) = (old.services.get(service), new.services.get(service)) else {
         return false;
     };

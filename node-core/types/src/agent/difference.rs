@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use ts_rs::TS;
 
-use crate::agent::{AgentSpec, blob};
+use crate::agent::{AgentLimits, AgentSpec, blob};
 
 /// Field that differs between two specifications.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -30,7 +30,8 @@ impl fmt::Display for FieldChange {
     }
 }
 
-/// Field that stands for the compose text of a project, with its revision as the value.
+/// Pseudo-field under which a change of a project's compose text is listed. Its value is the
+/// text's revision id, not the text itself.
 pub const TEXT_FIELD: &str = "compose text";
 /// Keys that identify an entry of a list: of a port, a file and a dependency.
 const ENTRY_KEYS: [&str; 3] = ["name", "path", "on"];
@@ -42,10 +43,11 @@ pub fn between(before: &AgentSpec, after: &AgentSpec) -> Vec<FieldChange> {
     if before.document() != after.document() {
         changes.push(change(TEXT_FIELD, revision_text(before), revision_text(after)));
     }
-    compare("", &json_without_document(before), &json_without_document(after), &mut changes);
+    let root_path = "";
+    compare(root_path, &json_without_document(before), &json_without_document(after), &mut changes);
 
-    // Leave out fields that Covey derives: skipped images, and the id of an image whose new digest
-    // is listed already.
+    // Leave out Covey's own bookkeeping. A new `image_id` adds nothing if the same service's new
+    // `digest` is listed, and `skipped_image` only remembers an image that was rolled back.
     let redundant_ids: Vec<String> = changes
         .iter()
         .filter_map(|change| change.field.strip_suffix(".digest"))
@@ -65,6 +67,8 @@ fn revision_text(spec: &AgentSpec) -> Option<String> {
     Some(format!("{}{state}", document.revision()?))
 }
 
+/// Returns the specification as JSON, without the reference to its compose text (`document`),
+/// which is compared separately.
 fn json_without_document(spec: &AgentSpec) -> Value {
     let mut spec = spec.clone();
     spec.set_document(None);
@@ -73,6 +77,8 @@ fn json_without_document(spec: &AgentSpec) -> Value {
     serde_json::to_value(spec).unwrap_or_default()
 }
 
+/// Returns `true` for a service's `skipped_image` field, but not for an environment variable or a
+/// label that happens to have that name.
 fn is_skipped_image(field: &str) -> bool {
     field.ends_with(".skipped_image") && !field.contains(".env.") && !field.contains(".labels.")
 }
@@ -83,7 +89,7 @@ fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldCh
         return;
     }
     let (Some(old), Some(new)) = (children(before), children(after)) else {
-        changes.push(change(field, text(field, before), text(field, after)));
+        changes.push(change(field, format_value(field, before), format_value(field, after)));
         return;
     };
 
@@ -96,9 +102,9 @@ fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldCh
         compare(&path, old_child, new_child, changes);
     }
 
-    // Values with equal children can still differ. The order of a list matters, because the first
-    // port is the address. So does the presence of an object with only empty fields, such as a
-    // confinement.
+    // If no child differs, then either a list was reordered, or an object with only empty fields
+    // was added or removed. Both matter: an agent's address leads to its first port, and a
+    // confinement restricts a program even if it lists no paths.
     let has_children = !old.is_empty() || !new.is_empty();
     if has_children && changes.len() == count_before {
         changes.push(change(field, outline(before), outline(after)));
@@ -144,11 +150,18 @@ fn outline(value: &Value) -> Option<String> {
 }
 
 /// Formats a value for people. The contents of a file appear only as their size and hash.
-fn text(field: &str, value: &Value) -> Option<String> {
+fn format_value(field: &str, value: &Value) -> Option<String> {
+    let no_memory_limit = u64::from(AgentLimits::MAX_MEMORY_MIB);
+    if field == "limits.memory_mib" && value.as_u64() == Some(no_memory_limit) {
+        return Some("no limit".to_owned());
+    }
+
     match value {
         Value::Null => None,
         Value::Array(entries) if entries.is_empty() => None,
-        Value::Array(entries) => Some(entries.iter().map(word).collect::<Vec<_>>().join(" ")),
+        Value::Array(entries) => {
+            Some(entries.iter().map(format_entry).collect::<Vec<_>>().join(" "))
+        }
         Value::String(contents) if field.contains(".files.") && field.ends_with(".contents") => {
             let bytes = blob::decode(contents).unwrap_or_default();
             let hash: String = blake3::hash(&bytes).to_hex().chars().take(8).collect();
@@ -162,7 +175,7 @@ fn text(field: &str, value: &Value) -> Option<String> {
 }
 
 /// Returns an entry of a list, in quotes unless it is one word.
-fn word(value: &Value) -> String {
+fn format_entry(value: &Value) -> String {
     match value.as_str() {
         Some(text) if !text.is_empty() && !text.contains(char::is_whitespace) => text.to_owned(),
         _ => value.to_string(),
@@ -193,6 +206,16 @@ mod tests {
                 "runtime.env.MODE: – → fast"
             ]
         );
+    }
+
+    #[test]
+    fn highest_memory_limit_is_shown_as_no_limit() {
+        let mut old = spec(Program::default());
+        old.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+        let mut new = old.clone();
+        new.limits.memory_mib = 512;
+
+        assert_eq!(lines(&old, &new), ["limits.memory_mib: no limit → 512"]);
     }
 
     #[test]

@@ -56,9 +56,10 @@ use crate::{
 /// Containers that start, stop and move together.
 ///
 /// The rest of the specification applies as follows; [`Project::into_spec`] fills it in:
-/// - `ports` are those of the gateway. Each leads to one service, [`ProjectService::ports`], through
-///   one of its `bindings`, or else through loopback, at its `number` or at a free one.
-/// - `secrets` are those of all services; a service gets only its own.
+/// - `ports` are the ports that the node's gateway serves. Each leads to the service that lists it
+///   in [`ProjectService::ports`]. The gateway connects through one of that service's `bindings` if
+///   possible, and otherwise through a loopback port: the port's `number`, or a free one.
+/// - `secrets` lists the secrets of all services, but each service gets only its own.
 /// - `data` holds the named volumes.
 /// - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
 ///   `limits.start_ms` and `limits.stop_ms` bound the start and the stop of the whole project.
@@ -71,14 +72,15 @@ pub struct Project {
     /// Names of volumes that the project does not own: they exist in the engine already.
     #[serde(default)]
     pub external_volumes: BTreeSet<String>,
-    /// `true` if the only service is treated like a program: it gets `PORT` and `COVEY_DATA`, also in
-    /// place of `${PORT}`, must answer at all its ports, and has the stop timeout of the agent. In
-    /// other projects all values are final, as Compose expects.
+    /// `true` for a single container that is treated like a program. It gets the variables `PORT`
+    /// and `COVEY_DATA`, has `${PORT}` substituted in its settings, must answer at all its ports,
+    /// and uses the agent's stop timeout. In other projects nothing is substituted, as Compose
+    /// expects.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(as = "Option<bool>", optional)]
     pub standalone: bool,
-    /// Name of the project in Compose, from which containers and networks get the names and labels
-    /// that Compose gives them; `None`: their names are private to the node.
+    /// The project's name in Compose. If set, containers and networks get the names and labels that
+    /// Compose would give them. If `None`, they get names that are private to the node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub compose_name: Option<String>,
@@ -86,7 +88,8 @@ pub struct Project {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(as = "Option<BTreeMap<String, ProjectNetwork>>", optional)]
     pub networks: BTreeMap<String, ProjectNetwork>,
-    /// Stored classes of the mounts, by source; see [`Project::mount_class`].
+    /// How each mounted volume or path is treated, for example whether it is part of snapshots; see
+    /// [`Project::mount_class`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[ts(as = "Option<BTreeMap<String, MountRecord>>", optional)]
     pub mounts: BTreeMap<String, MountRecord>,
@@ -94,11 +97,12 @@ pub struct Project {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub home: Option<NodeId>,
-    /// Compose text from which the project was made.
+    /// Reference to the compose text from which the project was made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub document: Option<Box<ProjectDocument>>,
-    /// Reaction to newer images; `None`: that of the previous version, or else a notice.
+    /// Reaction to newer images. `None` keeps the previous version's policy; the default is to show
+    /// a notice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub updates: Option<UpdatePolicy>,
@@ -110,7 +114,7 @@ impl Project {
     /// Default start timeout, in milliseconds. A first start creates and migrates databases, which
     /// takes minutes on a small computer.
     const START_TIMEOUT_MS: u64 = 300_000;
-    /// Time for the engine to end and remove the containers of one stage of a stop.
+    /// Extra time per stage of a stop, for the engine to kill and remove the containers.
     const STOP_MARGIN: Duration = Duration::from_secs(5);
 
     /// Returns the specification of the project with its published `ports`. It has the secrets of
@@ -169,13 +173,14 @@ impl Project {
             .collect()
     }
 
-    /// Returns `true` for a named volume of the class data.
+    /// Returns `true` for a named volume whose class is [`MountClass::Data`].
     #[must_use]
     pub fn is_data_volume(&self, source: &str) -> bool {
         !source.starts_with('/') && self.mount_class(source) == MountClass::Data
     }
 
-    /// Returns the folders, files and devices of the node that the services use, except data.
+    /// Returns the folders, files and devices that the services need on their node. Data mounts are
+    /// left out, because they move with the project.
     pub fn node_paths(&self) -> impl Iterator<Item = &str> {
         // Newer systems have no `/etc/timezone`, which many compose files mount without need.
         self.services
@@ -193,18 +198,19 @@ impl Project {
         })
     }
 
-    /// Returns the services in the order of their start: each waits only for services of earlier
-    /// stages. Services that wait for each other, or for an unknown one, are in no stage.
+    /// Groups the names of the services into *stages*, in start order. A service depends only on
+    /// services of earlier stages. Services that depend on each other, or on an unknown service,
+    /// are left out.
     #[must_use]
     pub fn stages(&self) -> Vec<Vec<&str>> {
-        let mut placed = BTreeSet::<&str>::new();
+        let mut in_earlier_stages = BTreeSet::<&str>::new();
         let mut stages = Vec::new();
 
         loop {
             let mut stage = Vec::new();
             for (name, service) in &self.services {
-                if !placed.contains(name.as_str())
-                    && service.prerequisites().all(|(other, _)| placed.contains(other))
+                if !in_earlier_stages.contains(name.as_str())
+                    && service.prerequisites().all(|(other, _)| in_earlier_stages.contains(other))
                 {
                     stage.push(name.as_str());
                 }
@@ -213,22 +219,26 @@ impl Project {
             if stage.is_empty() {
                 return stages;
             }
-            placed.extend(stage.iter().copied());
+            in_earlier_stages.extend(stage.iter().copied());
             stages.push(stage);
         }
     }
 
-    /// Returns `true` if the project uses something of its computer that two instances cannot share.
+    /// Returns `true` if the project uses a resource of its computer, such as a path or a fixed
+    /// container name, that two instances cannot share.
     #[must_use]
     pub fn uses_computer(&self) -> bool {
-        !self.external_volumes.is_empty() || self.isolation() != Isolation::Full
+        self.isolation() != Isolation::Full
     }
 
     /// Returns the isolation of the least isolated service.
     pub(super) fn isolation(&self) -> Isolation {
-        // With names of its own choice, a project can join the networks of other containers.
-        let has_names =
-            self.compose_name.is_some() || !self.networks.is_empty() || !self.mounts.is_empty();
+        // A project that chooses its own names in the engine could name another project's networks
+        // or volumes, so it never counts as fully isolated.
+        let has_names = self.compose_name.is_some()
+            || !self.networks.is_empty()
+            || !self.mounts.is_empty()
+            || !self.external_volumes.is_empty();
         let limit = if has_names { Isolation::SharedPaths } else { Isolation::Full };
 
         self.services.values().map(ProjectService::isolation).fold(limit, Ord::min)

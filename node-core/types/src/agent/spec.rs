@@ -83,7 +83,7 @@ pub struct AgentLimits {
     /// Maximum time per message, in milliseconds.
     pub handle_ms: u64,
     /// Maximum time from the start of a program to its response to `initialize`, in milliseconds.
-    /// Time counts in full only while every starting program on the node has a CPU to itself.
+    /// The clock runs slower while the node is starting more programs than it has CPUs.
     pub start_ms: u64,
     /// Maximum number of queued messages; further messages are rejected as busy.
     pub mailbox: u32,
@@ -109,8 +109,8 @@ impl AgentLimits {
     pub const MAX_STOP_MS: u64 = 365 * 86_400_000;
     /// Default stop timeout, as in Kubernetes.
     pub const STOP_TIMEOUT: Duration = Duration::from_secs(30);
-    /// Default stop timeout of an agent that must end before it starts in another partition. It is
-    /// short, because each takeover waits for it.
+    /// Default stop timeout for the classes `exclusive` and `majority_only`. Such an agent must
+    /// have stopped before another node may start it, so a long timeout would delay every takeover.
     pub const FENCED_STOP_TIMEOUT: Duration = Duration::from_secs(5);
 }
 
@@ -139,7 +139,8 @@ pub enum SpecError {
     /// ends: remove `handoff.state`.
     #[error("agents of class exclusive do not support state hand-off")]
     ExclusiveHandOff,
-    /// Field without its precondition.
+    /// A field is invalid, or does not fit the rest of the specification; `needs` says what it
+    /// takes.
     #[error("{field} needs {needs}")]
     Needs { field: &'static str, needs: &'static str },
     /// Cyclic dependency: remove one of the relations.
@@ -176,7 +177,7 @@ pub enum SpecError {
         path: String,
     },
     /// Invalid or repeated name of a port: use lower-case letters, digits and hyphens.
-    #[error("{name:?} is no valid name for a port, or names two of them")]
+    #[error("{name:?} is not a valid port name, or is used for two ports")]
     PortName { name: String },
     /// Port number of another agent: choose a different one, or leave the choice to the node.
     #[error("port {number} belongs to the agent {owner}: use a different one, or let Covey choose")]
@@ -185,7 +186,7 @@ pub enum SpecError {
     #[error("the path {path:?} is outside of the agent's folder")]
     Path { path: String },
     /// Value out of bounds.
-    #[error("{field} is {value}, which is not within {min} to {max}")]
+    #[error("{field} is {value}, but must be from {min} to {max}")]
     OutOfBounds {
         field: &'static str,
         value: u64,
@@ -213,10 +214,10 @@ impl AgentSpec {
     pub const MAX_REPLICAS: u32 = 256;
     /// Maximum number of ports.
     const MAX_PORTS: u64 = 16;
-    /// Maximum number of agents per relation.
+    /// Maximum length of lists such as `depends_on`, `placement.near` and `placement.apart`.
     const MAX_RELATIONS: u64 = 32;
-    /// Maximum number of secrets. An import makes one of each line of an environment file, and
-    /// large ones have about a hundred lines.
+    /// Maximum number of secrets. Importing an environment file creates one secret per line, and
+    /// large files have about a hundred lines.
     const MAX_SECRETS: u64 = 256;
 
     /// Creates a specification with default values.
@@ -319,7 +320,7 @@ impl AgentSpec {
 
     /// Returns the maximum of `limits.stop_ms`.
     fn max_stop_ms(&self) -> u64 {
-        // The stop timeout is part of the lease, which lasts 12 hours at most.
+        // An exclusive agent must stop before its lease ends, and a lease lasts 12 hours at most.
         if self.class == PartitionClass::Exclusive {
             11 * 3_600_000
         } else {
@@ -364,11 +365,12 @@ impl AgentSpec {
             return Err(SpecError::Needs { field: "runtime.files", needs });
         }
         if folder.is_some() && (tree.is_some() || !files.is_empty()) {
-            let needs = "a folder of its own, which an agent with runtime.folder has not";
+            let needs = "a working folder that Covey manages, so remove runtime.folder";
             return Err(SpecError::Needs { field: "runtime.files", needs });
         }
 
-        // Only files in the specification can be searched for the program at this point.
+        // A command such as `./run` must be among the agent's files. We can check that only if the
+        // files are in the specification itself, and not in a folder or the content store.
         if let Some(command) = command.first()
             && folder.is_none()
             && tree.is_none()
@@ -427,7 +429,7 @@ impl AgentSpec {
         }
 
         if !speaks_http && port.belongs_to_nodes() {
-            let needs = "a number outside of 4700 to 4799, the ports of Covey itself";
+            let needs = "a port outside of 4700 to 4799, which Covey uses itself";
             return Err(SpecError::Needs { field: "ports.number", needs });
         }
         if let Some(number) = port.number {
@@ -476,12 +478,15 @@ impl AgentSpec {
         check_len("data.exclude", &data.exclude, DataFolder::MAX_PATTERNS)
     }
 
-    /// Returns `true` if the agent moves by a hand-off of its exported state or of its data folder.
+    /// Returns `true` if the agent moves by a *hand-off*, in which its node passes the exported
+    /// state or the data folder directly to the next node.
     ///
-    /// With a data folder, the program ends before the hand-off, and the hand-off may then fail. An
-    /// exclusive agent therefore has no hand-off: it releases its lease, and continues elsewhere
-    /// from the last snapshot. An agent that does not restart after every exit also continues from
-    /// the last snapshot, unless it has original folders, which are checked before it stops.
+    /// To hand off a data folder, the program must exit first, and must restart on its old node if
+    /// the hand-off then fails. Two kinds of agents therefore just stop, and continue elsewhere
+    /// from their last snapshot:
+    /// - Exclusive agents, which give up their lease when they stop.
+    /// - Agents that do not restart after every exit. The exception is a stack whose data lives in
+    ///   the user's own folders, because a hand-off checks those for edits before the stack stops.
     #[must_use]
     pub fn hands_over_state(&self) -> bool {
         let resumes =
@@ -493,8 +498,9 @@ impl AgentSpec {
         }
     }
 
-    /// Returns `true` if the agent starts again at a long interval after it has exceeded its restart
-    /// limit. In a supervision group the limit is final: each attempt would restart the siblings.
+    /// Returns `true` if the agent is still retried, at long intervals, after it has exceeded its
+    /// restart limit. Agents in a supervision group are not, because each attempt would restart the
+    /// other agents in the group.
     #[must_use]
     pub fn retries_after_failure(&self) -> bool {
         self.restart.policy == RestartPolicy::Permanent && self.group.is_none()
@@ -568,7 +574,7 @@ impl AgentSpec {
     ///   instances could write to the same files.
     /// - Agents that accept messages: they call their node under their own name, which only one
     ///   instance owns.
-    /// - Single containers with bindings: the engine opens each number only once.
+    /// - Single containers with ports that the engine publishes: only one can bind each port.
     #[must_use]
     pub fn may_overlap(&self) -> bool {
         let uses_folder = match &self.runtime {

@@ -1,8 +1,8 @@
-//! Places to which an agent writes, and of which Covey takes no snapshots.
+//! Locations that an agent writes to, but that are not part of its snapshots.
 //!
-//! A *place* is a path, a volume, or a set of files. Covey names unprotected places to people,
-//! because no restore brings their files back. Some places also *pin* the agent to its computer,
-//! because it would find other files anywhere else.
+//! A *place* here is a storage location: a path, a volume, or a set of files. Covey warns the user
+//! about unprotected places, because a restore cannot bring their files back. Some places also
+//! *pin* the agent to its computer: on another computer, the same path would hold different files.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -70,8 +70,8 @@ impl AgentSpec {
         places
     }
 
-    /// Returns the unprotected places of the specification, and the links and disks that `snapshot`
-    /// names.
+    /// Returns [`Self::unprotected_places`], plus what `snapshot` had to leave out: the targets of
+    /// links that lead out of the data folder, and other disks that are mounted inside it.
     #[must_use]
     pub fn places_outside(&self, snapshot: Option<&DataSnapshot>) -> Vec<UnprotectedPlace> {
         let mut places = self.unprotected_places();
@@ -83,6 +83,7 @@ impl AgentSpec {
             if matches!(self.runtime, Runtime::Program(_)) {
                 places.push(UnprotectedPlace::Link(path.clone()));
             } else if path.starts_with('/') {
+                // An absolute path in this list is not a link, but the mount point of another disk.
                 let disk = UnprotectedPlace::Path(path.clone());
                 if !places.contains(&disk) {
                     places.push(disk);
@@ -93,8 +94,8 @@ impl AgentSpec {
         places
     }
 
-    /// Returns the paths and engine volumes of the computer to which the agent writes, also those
-    /// with snapshots.
+    /// Returns the computer's paths and engine volumes that the agent writes to. Despite the return
+    /// type, this includes places that snapshots do cover.
     #[must_use]
     pub fn local_places(&self) -> Vec<UnprotectedPlace> {
         let places: BTreeSet<UnprotectedPlace> = match &self.runtime {
@@ -122,6 +123,8 @@ impl AgentSpec {
         let Runtime::Project(project) = &self.runtime else { return self.local_places() };
 
         project.places_without_snapshots(|mount| {
+            // A path without a stored class is `StaysHere` merely by default. It pins the agent
+            // only if the agent can write to it.
             let is_classified = project.mounts.contains_key(mount.source);
             project.mount_class(mount.source) == MountClass::StaysHere
                 && (is_classified || !mount.is_read_only)
@@ -136,10 +139,11 @@ impl AgentSpec {
 }
 
 impl Project {
-    /// Returns the place of the computer to which a service may write data through `mount`.
+    /// Returns the path or engine volume that a service can write to through `mount`. Returns
+    /// `None` for a read-only mount, a system path, or one of the project's own data volumes.
     #[must_use]
     pub fn local_place(&self, mount: Mount<'_>) -> Option<UnprotectedPlace> {
-        let is_outside = match self.mount_class(mount.source) {
+        let belongs_to_computer = match self.mount_class(mount.source) {
             MountClass::Data => {
                 mount.source.starts_with('/') || self.external_volumes.contains(mount.source)
             }
@@ -147,11 +151,15 @@ impl Project {
             MountClass::System => false,
         };
 
-        if is_outside && !mount.is_read_only { Some(self.place(mount.source)) } else { None }
+        if belongs_to_computer && !mount.is_read_only {
+            Some(self.path_or_volume(mount.source))
+        } else {
+            None
+        }
     }
 
-    /// Returns the sorted places of the mounts that `select` accepts, and that are network shares
-    /// or stay on their computer.
+    /// Returns the sorted places of all mounts without snapshots, that is, of the classes
+    /// `NetworkShare` and `StaysHere`. Only mounts that `select` accepts are considered.
     pub fn places_without_snapshots(
         &self,
         select: impl Fn(&Mount<'_>) -> bool,
@@ -160,14 +168,14 @@ impl Project {
         for mount in self.service_mounts().filter(select) {
             let class = self.mount_class(mount.source);
             if matches!(class, MountClass::NetworkShare | MountClass::StaysHere) {
-                places.insert(self.place(mount.source));
+                places.insert(self.path_or_volume(mount.source));
             }
         }
 
         places.into_iter().collect()
     }
 
-    fn place(&self, source: &str) -> UnprotectedPlace {
+    fn path_or_volume(&self, source: &str) -> UnprotectedPlace {
         if source.starts_with('/') {
             UnprotectedPlace::Path(source.to_owned())
         } else {

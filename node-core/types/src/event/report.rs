@@ -163,8 +163,11 @@ impl AppEvent {
     /// Returns the approximate size in bytes, for splitting messages.
     #[must_use]
     pub fn weight(&self) -> usize {
+        /// Allowance for the field names and the remaining fields.
+        const OVERHEAD: usize = 128;
+
         let correlation = self.correlation.as_ref().map_or(0, String::len);
-        self.kind.as_str().len() + correlation + self.body.as_str().len() + 128
+        self.kind.as_str().len() + correlation + self.body.as_str().len() + OVERHEAD
     }
 }
 

@@ -220,7 +220,8 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
 
     #[inline]
     fn serialize_unit_variant(self, _: &'static str, index: u32, _: &'static str) -> WriteResult {
-        self.variant(index, false);
+        let has_body = false;
+        self.variant(index, has_body);
         Ok(())
     }
 
@@ -239,7 +240,8 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         _: &'static str,
         value: &T,
     ) -> WriteResult {
-        self.variant(index, true);
+        let has_body = true;
+        self.variant(index, has_body);
 
         let start = self.begin_body();
         value.serialize(&mut *self)?;
@@ -274,7 +276,8 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         _: &'static str,
         _: usize,
     ) -> Result<PartWriter<'a>, FormatError> {
-        self.variant(index, true);
+        let has_body = true;
+        self.variant(index, has_body);
         Ok(self.prefixed_parts())
     }
 

@@ -53,9 +53,9 @@ impl Auctions {
     pub const MIN_DURATION: Duration = Duration::from_millis(10);
     /// Maximum duration of the bidding.
     pub const MAX_DURATION: Duration = Duration::from_hours(30 * 24);
-    /// Maximum number of nodes whose solicitations an auction records.
+    /// Maximum number of nodes that can report on asking their agents for bids in one auction.
     pub const MAX_SOLICITATIONS: usize = 1_000;
-    /// Maximum number of timed-out agents recorded for one solicitation.
+    /// Maximum number of timed-out agents that are kept from one such report.
     const MAX_SILENT_AGENTS: usize = 32;
 
     /// Applies a command, and appends its events to `events`.
@@ -72,7 +72,8 @@ impl Auctions {
     ) -> Result<AuctionResponse, AuctionError> {
         match command {
             AuctionCommand::Create { seller, terms } => {
-                let auction = self.create(ledger, origin, &seller, terms, None, events)?;
+                let reservation = None;
+                let auction = self.create(ledger, origin, &seller, terms, reservation, events)?;
                 Ok(AuctionResponse::Opened { auction })
             }
             AuctionCommand::Offer { auction, offers } => {
@@ -162,7 +163,7 @@ impl Auctions {
         self.closed.iter().map(|(number, auction)| (*number, auction))
     }
 
-    /// Opens an auction, and returns its number.
+    /// Opens an auction, and returns its number. `reservation` is set if the lot is reserved time.
     pub(in crate::market) fn create(
         &mut self,
         ledger: &mut Ledger,
@@ -182,7 +183,8 @@ impl Auctions {
         let closes = origin.clock.saturating_add(terms.duration.saturating_nanos());
         let rules = Rules::open(kind, &options, origin.clock, closes)?;
 
-        // The seller is paid unconditionally at the end, so the account must exist from the start.
+        // Paying the seller at the end must not fail. Create the account now, while we can still
+        // refuse.
         ledger.open(&account)?;
         ledger.record_instance(origin.by, seller);
 
@@ -235,7 +237,8 @@ impl Auctions {
             return Err(AuctionError::OwnAuction { auction: number, account: bidder });
         }
 
-        // Jobs belong to computers, so an agent could not use a reservation.
+        // A reservation favours the jobs of a user's computer, so it would be of no use to an
+        // agent.
         let can_use_lot = auction.reservation.is_none() || *party == Party::Owner;
         if !auction.qualification.admits(&bidder) || !can_use_lot {
             return Err(AuctionError::NotQualified { auction: number, account: bidder });
@@ -248,7 +251,8 @@ impl Auctions {
 
         let result = self.open.update(number, |auction| {
             let Auction { seller, rules, reservation, .. } = auction;
-            // No seller is paid for a reservation, because its price stays on hold ($3).
+            // A reservation has no seller to pay. Its price stays on hold until the reserved time
+            // is over.
             let seller = if reservation.is_some() { None } else { Some(&*seller) };
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
             rules.mechanism_mut().apply_offer(&mut ledger, &bidder, offer)
@@ -259,6 +263,7 @@ impl Auctions {
         let (response, outcome) = result?;
 
         ledger.record_instance(origin.by, party);
+        // Some offers end the auction at once, such as a bid at the buy-now price.
         if let Some(outcome) = outcome {
             self.close_with_outcome(origin, number, outcome, events);
         }
@@ -275,7 +280,8 @@ impl Auctions {
     ) -> AuctionPhase {
         let result = self.open.update(number, |auction| {
             let Auction { seller, rules, phase, reservation, .. } = auction;
-            // No seller is paid for a reservation, because its price stays on hold ($3).
+            // A reservation has no seller to pay. Its price stays on hold until the reserved time
+            // is over.
             let seller = if reservation.is_some() { None } else { Some(&*seller) };
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
 
@@ -448,7 +454,8 @@ impl Auctions {
     }
 }
 
-/// Returns the error for an offer past the deadline of a phase that the steward has not yet ended.
+/// Returns the error for an offer that arrives after the deadline, but before the steward has ended
+/// the phase.
 fn late_offer_error(auction: u64, phase: AuctionPhase, offer: &AuctionOffer) -> AuctionError {
     match (phase, offer) {
         (AuctionPhase::Revealing, _) => AuctionError::RevealEnded { auction },

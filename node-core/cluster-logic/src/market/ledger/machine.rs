@@ -121,7 +121,8 @@ impl Ledger {
         Ok(LedgerResponse::Posted { posting: self.posted })
     }
 
-    /// Returns the account of `party` on `node`, after a check against the latest known instance.
+    /// Returns the account that `node` uses when it acts for `party`. Fails if the party is an
+    /// outdated instance of an agent, or is known to run on another node.
     ///
     /// # Errors
     ///
@@ -130,7 +131,8 @@ impl Ledger {
         let account = party.account(node);
         let Party::Agent { name, epoch } = party else { return Ok(account) };
 
-        // An agent that has restarted or moved must not be charged by its previous instance ($5).
+        // After a restart or a move, an agent's previous instance may still be running. It has a
+        // lower epoch, and must no longer spend the agent's credits.
         let latest_instance = self.accounts.get(&account).and_then(|balance| balance.instance);
         match latest_instance {
             Some(instance) if instance.epoch > *epoch => {
@@ -181,7 +183,8 @@ impl Ledger {
         self.posted
     }
 
-    /// Records the instance that acted for an agent: earlier instances and other nodes are fenced.
+    /// Remembers which instance of an agent has just used its account, so that `account_of` refuses
+    /// older instances and other nodes from now on. Does nothing for a user.
     pub(in crate::market) fn record_instance(&mut self, node: NodeId, party: &Party) {
         if let Party::Agent { epoch, .. } = party {
             let instance = Some(AccountInstance { epoch: *epoch, node });
@@ -261,7 +264,8 @@ impl Ledger {
         Some(hold)
     }
 
-    /// Closes an account: its balance, its holds and the holds in its favour pass to `heir`.
+    /// Closes an account. `heir` gets its balance, and replaces it as payer or beneficiary of
+    /// holds.
     pub(in crate::market) fn close(
         &mut self,
         origin: &ProposalOrigin,
@@ -312,7 +316,7 @@ impl Ledger {
     }
 
     /// Captures up to `amount` of a hold for `to`, releases the rest, and returns the captured
-    /// amount.
+    /// amount. `reason` is the `PostingReason` variant to record, which is given the hold's number.
     pub(in crate::market) fn capture(
         &mut self,
         origin: &ProposalOrigin,
@@ -383,6 +387,21 @@ impl Ledger {
         Ok(())
     }
 
+    /// Adds `amount` to the `sum` that `from` has to pay. An overflow is reported as insufficient
+    /// credits, since no account could pay that much.
+    pub(in crate::market) fn add_to_sum(
+        &self,
+        from: &Account,
+        sum: Credits,
+        amount: Credits,
+    ) -> Result<Credits, LedgerError> {
+        sum.checked_add(amount).ok_or_else(|| LedgerError::Insufficient {
+            account: from.clone(),
+            balance: self.spendable(from),
+            amount: Credits::MAX,
+        })
+    }
+
     fn check_transfer(
         &self,
         from: &Account,
@@ -425,7 +444,8 @@ impl Ledger {
         Ok(LedgerResponse::Held { hold, ends })
     }
 
-    /// Captures a timed hold at the request of its beneficiary `by`; in full without an `amount`.
+    /// Captures a timed hold for its beneficiary `by`. If `amount` is `None`, all of it is
+    /// captured.
     fn capture_for_party(
         &mut self,
         origin: &ProposalOrigin,
@@ -493,7 +513,8 @@ impl Ledger {
         }
     }
 
-    /// Posts an amount from `debit` to `credit`; the caller has checked the balance.
+    /// Moves credits from `debit` to `credit`; the caller must have checked the balance. `within`
+    /// names the auction or task concerned, and is the empty default for a direct payment.
     fn post(
         &mut self,
         origin: &ProposalOrigin,

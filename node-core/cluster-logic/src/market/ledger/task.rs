@@ -14,30 +14,29 @@ use crate::market::{
 };
 
 impl Ledger {
-    /// Checks that a hold can be created for each pair of party and amount in `claims`.
+    /// Checks that all `new_holds`, each a payer and an amount, can be created together.
     ///
     /// # Errors
     ///
     /// [`LedgerError::StaleInstance`], [`LedgerError::WrongNode`], [`LedgerError::Insufficient`]
-    /// for the sum of a party's claims, and [`LedgerError::Full`].
+    /// if a payer cannot cover the sum of its holds, and [`LedgerError::Full`].
     pub(crate) fn check_holds(
         &self,
         origin: &ProposalOrigin,
-        claims: &[(Party, Credits)],
+        new_holds: &[(Party, Credits)],
     ) -> Result<(), LedgerError> {
         let mut sums: BTreeMap<Account, Credits> = BTreeMap::new();
-        for (party, amount) in claims {
+        for (party, amount) in new_holds {
             let account = self.account_of(origin.by, party)?;
-            let sum = sums.entry(account).or_default();
-            // Saturating is safe, because no balance exceeds `Credits::MAX`.
-            *sum = sum.checked_add(*amount).unwrap_or(Credits::MAX);
+            let sum = sums.entry(account.clone()).or_default();
+            *sum = self.add_to_sum(&account, *sum, *amount)?;
         }
 
         for (account, sum) in &sums {
             self.check_balance(account, *sum)?;
         }
 
-        if self.holds.len().saturating_add(claims.len()) > Self::MAX_HOLDS {
+        if self.holds.len().saturating_add(new_holds.len()) > Self::MAX_HOLDS {
             return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
         }
         Ok(())

@@ -1,8 +1,8 @@
 //! Terms of a contest: the auction for time that one user holds and another wants.
 //!
 //! The *challenger* asks for time that the *holder* has reserved for free. The disputed time is the
-//! *lot* of an English auction, which lasts long enough for the holder to notice and to answer. A
-//! holder who wins is protected from the same challenger by a *truce* around the lot.
+//! *lot* of an English auction, which lasts long enough for the holder to notice and to bid back. A
+//! holder who wins gets a *truce*: the same challenger cannot contest the hours around the lot.
 
 use std::time::Duration;
 
@@ -18,16 +18,16 @@ const MIN_BIDDING: Duration = Duration::from_secs(30);
 const MAX_URGENT_BIDDING: Duration = Duration::from_mins(10);
 /// Maximum duration of the bidding for later time: it outlasts a night or a day at work.
 const MAX_BIDDING: Duration = Duration::from_hours(24);
-/// Maximum time that a bid leaves for an answer, which is the limit of an English auction.
+/// Maximum time that is allowed for a counter-bid. An English auction accepts no longer extension.
 const MAX_EXTENSION: Duration = Duration::from_hours(1);
 /// Time after the start of the lot at which the bidding ends in any case. This limit is needed
 /// because the auction's own deadline is by the Raft clock, which stands still in an outage.
 const MAX_OVERRUN: Duration = Duration::from_mins(30);
-/// Distance from the lot within which its challenger cannot contest the same reservation again.
+/// Length of the truce before and after the lot, in which the challenger cannot try again.
 /// Otherwise an evening could be contested minute by minute, until the holder has no credits left.
 const TRUCE: Duration = Duration::from_hours(6);
-/// Time that one credit of the lowest bid buys, in milliseconds. A week thus costs more than the
-/// default allowance of a week.
+/// The minimum bid is one credit per hour. At that price, the default weekly allowance of credits
+/// is not enough to take a computer for the whole week.
 const MS_PER_CREDIT: u64 = 3_600_000;
 
 /// Contest for a part of a reservation that was free.
@@ -44,11 +44,13 @@ pub(super) struct Contest {
 }
 
 impl Contest {
-    /// Returns the contest for the part of `held` that is `wanted`, and lies after the bidding;
-    /// `None` if there is no such part.
+    /// Returns the contest for the time in which `held` and `wanted` overlap; `None` if they don't,
+    /// or if that time would be over before the bidding ends.
     ///
-    /// The bidding lasts a tenth of the time that the holder has left, so that a challenger cannot
-    /// shorten it. For later time it lasts half of the wait, if that is longer.
+    /// The bidding lasts a tenth of the holder's remaining time. It does not depend on the wanted
+    /// length, or a challenger could rush the holder by asking for very little. If the wanted time
+    /// is further ahead, the bidding takes half of the wait instead: two hours for a lot in four
+    /// hours.
     pub(super) fn new(
         holder: NodeId,
         held: &ReservationTerms,
@@ -60,8 +62,9 @@ impl Contest {
 
         let holder_time_left = held.end.since(now);
         let wait = overlap.start.since(now);
-        let urgent = holder_time_left.checked_div(10)?.clamp(MIN_BIDDING, MAX_URGENT_BIDDING);
-        let bidding = wait.checked_div(2)?.clamp(urgent, MAX_BIDDING);
+        let urgent_bidding =
+            holder_time_left.checked_div(10)?.clamp(MIN_BIDDING, MAX_URGENT_BIDDING);
+        let bidding = wait.checked_div(2)?.clamp(urgent_bidding, MAX_BIDDING);
 
         // The holder keeps the time during the bidding, so only the time after it is for sale.
         let lot = overlap.within(after(now, bidding), overlap.end)?;
@@ -89,7 +92,8 @@ impl Contest {
         after(self.lot.start, MAX_OVERRUN).min(self.lot.end)
     }
 
-    /// Returns the terms of the auction. Each bid leaves half of the bidding time for an answer.
+    /// Returns the terms of the auction. A late bid extends it, so that the other side has time for
+    /// a counter-bid.
     pub(super) fn auction_terms(&self, description: &str) -> AuctionTerms {
         let extension = self.bidding.checked_div(2).unwrap_or_default().min(MAX_EXTENSION);
         let options = [

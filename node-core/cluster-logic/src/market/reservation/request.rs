@@ -16,15 +16,15 @@ use crate::market::{
     Auctions, MarketError, MarketResponse, MarketResult, Party, auction::AuctionError,
 };
 
-/// Minimum length of free time beside a contest. Two people who ask for "three hours from now"
-/// differ by seconds, which are of no use.
+/// When a request leads to a contest, unreserved leftovers shorter than this are not booked. If two
+/// people ask for "three hours from now" seconds apart, the second has no use for those seconds.
 const MIN_REMAINDER: Duration = Duration::from_mins(1);
 
-/// Division of the span of a request.
+/// How a requested span splits into parts that can be booked, and parts that go to auction.
 #[derive(Default)]
 struct Plan {
     /// Parts that nobody holds.
-    free: Vec<ReservationTerms>,
+    unreserved: Vec<ReservationTerms>,
     /// Contests to open.
     contests: Vec<Contest>,
     /// Numbers of the auctions that are open for parts of the span.
@@ -48,8 +48,8 @@ impl Reservations {
         let min_bids = self.min_bids(transaction, &plan, request);
         check_bids(transaction, &min_bids, request.bid)?;
 
-        // The auctions differ only in numbers that are known to be valid. If any is rejected, it is
-        // therefore the first, and nothing has changed yet.
+        // Creating an auction can fail, but not halfway through this loop. The auctions differ only
+        // in values that we computed ourselves, so either the first one fails or none does.
         let mut auctions = plan.auctions;
         for contest in plan.contests {
             let Transaction { ledger, origin, events, .. } = transaction;
@@ -63,11 +63,11 @@ impl Reservations {
             auctions.push(number);
         }
 
-        for terms in plan.free {
+        for terms in plan.unreserved {
             self.book_free(user, terms);
         }
 
-        // The bid is also the limit up to which the user's own time in the span is defended.
+        // For time that the user holds, the bid becomes the limit for automatic counter-bids.
         let mut reservations = Vec::new();
         for (number, own) in &mut self.current {
             if own.holder == user && own.terms.overlaps(&wanted) {
@@ -76,7 +76,8 @@ impl Reservations {
             }
         }
 
-        // A holder does not bid the full amount: `follow_auction` bids only what it takes to lead.
+        // Bid in the auctions. If the user is defending its own time, we don't bid the full amount,
+        // but let `follow_auction` bid just enough to lead.
         for number in &auctions {
             if let Some(amount) = request.bid
                 && !self.is_defending(user, *number)
@@ -94,14 +95,14 @@ impl Reservations {
         self.contests.get(&auction).is_some_and(|contest| contest.holder == user)
     }
 
-    /// Divides the `wanted` span into free time, new contests, and auctions that are already open.
+    /// Divides `wanted` into unreserved time, new contests, and auctions that are already open.
     fn plan(
         &self,
         user: NodeId,
         wanted: &ReservationTerms,
         now: Wall,
     ) -> Result<Plan, ReservationError> {
-        let mut plan = Plan { free: vec![wanted.clone()], ..Plan::default() };
+        let mut plan = Plan { unreserved: vec![wanted.clone()], ..Plan::default() };
         let mut too_soon = None;
         let mut holds_a_part = false;
 
@@ -110,7 +111,8 @@ impl Reservations {
                 continue;
             }
 
-            plan.free = plan.free.iter().flat_map(|part| part.without(&held.terms)).collect();
+            plan.unreserved =
+                plan.unreserved.iter().flat_map(|part| part.without(&held.terms)).collect();
             holds_a_part |= held.holder == user;
 
             // The user joins the auctions that are open for this time, instead of opening another.
@@ -141,19 +143,21 @@ impl Reservations {
         }
 
         if !plan.contests.is_empty() || !plan.auctions.is_empty() {
-            plan.free.retain(|part| part.length() >= MIN_REMAINDER);
+            plan.unreserved.retain(|part| part.length() >= MIN_REMAINDER);
             return Ok(plan);
         }
 
-        // A part that is too near for a contest is an error only if the user gets nothing else.
-        let gets_nothing = plan.free.is_empty() && !holds_a_part;
+        // A part that would be over before its auction ends is skipped. That is an error only if
+        // the user gets nothing else.
+        let gets_nothing = plan.unreserved.is_empty() && !holds_a_part;
         if gets_nothing && let Some(error) = too_soon {
             return Err(error);
         }
         Ok(plan)
     }
 
-    /// Returns the minimum of each bid that the request places.
+    /// Returns the minimum bid of each auction in which the request will bid. Without an explicit
+    /// amount, it bids only in the contests that it opens.
     fn min_bids(
         &self,
         transaction: &Transaction<'_>,
@@ -179,7 +183,8 @@ impl Reservations {
         min_bids
     }
 
-    /// Checks the total future time that the user would hold of the target.
+    /// Checks that the user's future time on this target stays within the limit, even if the user
+    /// wins all new contests.
     fn check_length(
         &self,
         user: NodeId,
@@ -195,7 +200,7 @@ impl Reservations {
         let contested = plan.contests.iter().map(|contest| &contest.lot);
 
         let total: Duration = already_held
-            .chain(&plan.free)
+            .chain(&plan.unreserved)
             .chain(contested)
             .map(|terms| terms.end.since(terms.start.max(now)))
             .sum();
@@ -207,9 +212,10 @@ impl Reservations {
 
     /// Checks that there is room for the plan, however its contests end.
     fn check_capacity(&self, auctions: &Auctions, plan: &Plan) -> Result<(), ReservationError> {
-        // The end of a contest may cut one reservation into three.
+        // When a contest ends, it may cut one reservation into three, so it needs room for two
+        // more.
         let pieces = self.contests.len().saturating_add(plan.contests.len()).saturating_mul(2);
-        let counts = [self.current.len(), self.defended.len(), plan.free.len(), pieces];
+        let counts = [self.current.len(), self.defended.len(), plan.unreserved.len(), pieces];
         if counts.iter().sum::<usize>() > Self::CAPACITY {
             return Err(ReservationError::Full { capacity: Self::CAPACITY });
         }
@@ -227,17 +233,18 @@ fn check_bids(
     min_bids: &[Credits],
     bid: Option<Credits>,
 ) -> Result<(), MarketError> {
+    let account = Account::Owner(transaction.origin.by);
     let mut total = Credits::default();
     for &min in min_bids {
         let amount = bid.unwrap_or(min);
         if amount < min {
             return Err(AuctionError::TooLow { min }.into());
         }
-        total = total.checked_add(amount).unwrap_or(Credits::MAX);
+        total = transaction.ledger.add_to_sum(&account, total, amount)?;
     }
 
     if total.is_zero() {
         return Ok(());
     }
-    Ok(transaction.ledger.check_hold(&Account::Owner(transaction.origin.by), total)?)
+    Ok(transaction.ledger.check_hold(&account, total)?)
 }

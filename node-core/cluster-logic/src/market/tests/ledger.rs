@@ -20,6 +20,19 @@ fn issued_credits_equal_the_sum_of_balances() {
 }
 
 #[test]
+fn highest_balance_does_not_cover_holds_whose_sum_overflows() {
+    let max = covey_types::Credits::MAX;
+    let mut log = Log::default();
+    log.issue(Account::Owner(ADA), max.get());
+    let origin = log.next_origin(ADA);
+    let claims = [(Party::Owner, max), (Party::Owner, credits(1))];
+
+    let result = log.state.ledger().check_holds(&origin, &claims);
+
+    assert!(matches!(result, Err(LedgerError::Insufficient { .. })));
+}
+
+#[test]
 fn zero_excessive_and_uncovered_amounts_are_refused() {
     let mut log = Log::funded();
     let issue = |amount| LedgerCommand::Issue { to: Account::Owner(ADA), amount: credits(amount) };

@@ -144,7 +144,7 @@ fn commitment_is_hiding_and_binding() {
 
     assert_eq!(hashes.len(), 5);
     let golden = commitment(7, &Account::Agent("crow".parse().unwrap()), credits(42), &[1; 32]);
-    assert_eq!(covey_types::ids::hex(&golden), GOLDEN, "as docs/market.md computes it");
+    assert_eq!(covey_types::ids::hex(&golden), GOLDEN, "as in docs/reference/auctions.md");
 }
 
 /// `printf 'covey sealed bid 1\n7\nagent/crow\n42\n%s\n' $(printf '01%.0s' $(seq 32)) | sha256sum`

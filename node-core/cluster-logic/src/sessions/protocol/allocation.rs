@@ -3,7 +3,9 @@
 //!
 //! In a single round, each agent states how much it wants of each resource. Each resource is then
 //! divided on its own: modest demands are met in full, and the other agents share the rest in
-//! proportion to their weights (K6).
+//! proportion to their weights. For example, with 10 units, equal weights and demands of 2, 6 and
+//! 9, the agents get 2, 4 and 4. No more than the capacity is ever handed out (invariant K6 in
+//! `sessions`).
 
 use std::collections::BTreeMap;
 
@@ -18,6 +20,9 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
+/// One amount for each resource, in the order of `Allocation::resources`.
+type ResourceAmounts = Vec<u64>;
+
 /// Run of a resource allocation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Allocation {
@@ -26,10 +31,10 @@ pub(in crate::sessions) struct Allocation {
     agents: Vec<Name>,
     /// Weight of each participant, in the order of `agents`.
     weights: Vec<u64>,
-    /// Demand of each participant for each resource; `None` without a response.
-    demands: Vec<Option<Vec<u64>>>,
-    /// Share of each participant of each resource, set at the end.
-    shares: Vec<Vec<u64>>,
+    /// Amounts that each participant has asked for; `None` without a response.
+    demands: Vec<Option<ResourceAmounts>>,
+    /// Amounts granted to each participant; empty until the run ends.
+    shares: Vec<ResourceAmounts>,
 }
 
 /// Response of a participant.
@@ -208,6 +213,7 @@ impl Allocation {
     }
 }
 
+/// Returns the number at `index`, or zero if the list is too short.
 fn value_at(list: &[u64], index: usize) -> u64 {
     list.get(index).copied().unwrap_or(0)
 }
@@ -221,6 +227,7 @@ fn value_at(list: &[u64], index: usize) -> u64 {
 fn divide_fairly(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
     let mut shares = vec![0_u64; demands.len()];
     let mut remaining = capacity;
+    // The participants whose demand has not been met yet.
     let mut active: Vec<usize> =
         (0..demands.len()).filter(|&index| value_at(demands, index) > 0).collect();
 
@@ -236,7 +243,8 @@ fn divide_fairly(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
             break;
         }
 
-        // What these participants leave of their shares raises the shares in the next pass.
+        // These participants need no more than their fair share. Whatever they don't use stays in
+        // `remaining`, so the others get a larger share in the next pass.
         for index in satisfied {
             let demand = value_at(demands, index);
             add_units(&mut shares, index, demand);
@@ -261,7 +269,8 @@ fn divide_fairly(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
 /// than `active` participants.
 fn distribute_remainder(remainder: u64, shares: &mut [u64], active: &[usize], weights: &[u64]) {
     let mut order = active.to_vec();
-    // Units per weight in ascending order: a/v < b/w if a·w < b·v.
+    // Sort by units per weight, lowest first. To avoid rounding, we compare the two fractions by
+    // cross-multiplying.
     order.sort_by(|&a, &b| {
         let scaled_a = product(value_at(shares, a), value_at(weights, b));
         let scaled_b = product(value_at(shares, b), value_at(weights, a));

@@ -1,5 +1,5 @@
 //! Contract net (Smith, "The Contract Net Protocol", 1980): a task is announced, participants bid,
-//! and the best bidder that accepts receives the award.
+//! and the task is awarded to the best bidder that is still willing to take it.
 //!
 //! The first round collects the bids of all agents. Each later round offers the award to one
 //! bidder, from the best bid down, until a bidder accepts or none is left.
@@ -30,7 +30,7 @@ pub(in crate::sessions) struct ContractNet {
     answers: Vec<Option<ContractAnswer>>,
     /// Bidders in the order in which the award is offered; empty during the bidding.
     ranking: Vec<usize>,
-    /// Position in `ranking` of the current offer.
+    /// Position in `ranking` of the bidder that is currently offered the award.
     offered: usize,
     /// Whether the bidder at `offered` has accepted the award.
     accepted: bool,
@@ -46,14 +46,14 @@ struct AwardCandidate<'a> {
     terms: &'a str,
 }
 
-/// Recorded response to the announcement.
+/// A [`BidAnswer`] in the form in which the run stores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum ContractAnswer {
     Bid { price: u64, terms: String },
     Declined(String),
 }
 
-/// Response to the announcement.
+/// Response to the announcement, in the JSON form in which an agent sends it.
 #[derive(Deserialize)]
 #[serde(untagged, deny_unknown_fields)]
 enum BidAnswer {
@@ -163,7 +163,7 @@ impl Protocol for ContractNet {
             self.ranking = self.rank();
         } else {
             // The candidate has refused or has not answered, so the next best bidder follows.
-            self.expire_offer();
+            self.record_silence_as_refusal();
             self.offered += 1;
         }
 
@@ -220,10 +220,12 @@ impl ContractNet {
         self.ranking.is_empty()
     }
 
+    /// Returns the value of the `award` option, which tells bidders which price wins.
     fn rule(&self) -> &'static str {
         if self.highest { "highest_price" } else { "lowest_price" }
     }
 
+    /// Returns the price that a participant has bid; `None` if it declined or has not responded.
     fn price(&self, index: usize) -> Option<u64> {
         match self.answers.get(index)? {
             Some(ContractAnswer::Bid { price, .. }) => Some(*price),
@@ -231,7 +233,8 @@ impl ContractNet {
         }
     }
 
-    /// Returns the bidder that is offered the award, with price and terms.
+    /// Returns the bidder that is currently offered the award. Returns `None` during the bidding,
+    /// and after all bidders have refused.
     fn candidate(&self) -> Option<AwardCandidate<'_>> {
         let index = *self.ranking.get(self.offered)?;
         match self.answers.get(index)? {
@@ -266,7 +269,7 @@ impl ContractNet {
     }
 
     /// Counts a missing response to the award as a refusal.
-    fn expire_offer(&mut self) {
+    fn record_silence_as_refusal(&mut self) {
         if let Some(&index) = self.ranking.get(self.offered)
             && self.refusals.iter().all(|(bidder, _)| *bidder != index)
         {
@@ -275,6 +278,7 @@ impl ContractNet {
     }
 
     fn result_with_award(&self) -> RunResult {
+        // This is called only after the candidate has accepted, so the default is never used.
         let AwardCandidate { index, price, terms } = self.candidate().unwrap_or_default();
         let winner = self.agents.get(index);
         let name = winner.map(Name::to_string).unwrap_or_default();

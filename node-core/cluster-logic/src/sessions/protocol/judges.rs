@@ -2,7 +2,7 @@
 //!
 //! The session has two rounds. In the first, the *solvers* answer the subject. In the second, each
 //! answer is scored from 0 to 100, by separate judges or else by the other solvers. If no scores
-//! arrive, the first answer is returned, but the session does not count as settled.
+//! arrive, the first answer is returned, but the session ends without a decision.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -38,13 +38,13 @@ pub(in crate::sessions) struct Panel {
     tokens: TokenMeter,
     /// Indices of the participants that are people.
     people: Vec<usize>,
-    /// Words for each participant, for display.
+    /// Display name of each participant, such as "the person at attic".
     names: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct JudgeScores {
-    /// Points from 0 to 100 for the answer of each other participant.
+    /// Points from 0 to 100 for each answer, by the index of its author.
     points: BTreeMap<usize, u64>,
     reason: String,
 }
@@ -122,8 +122,10 @@ impl Protocol for Panel {
             return Question { phase: "answering", method: "session.solve", recipients, body };
         }
 
-        let answers: BTreeMap<String, &String> =
-            self.submitted_answers().map(|(index, answer)| (label(index), answer)).collect();
+        let answers: BTreeMap<String, &String> = self
+            .submitted_answers()
+            .map(|(index, answer)| (answer_number(index), answer))
+            .collect();
         let body = json!({ "answers": answers, "max_tokens": max_tokens });
         Question { phase: "judging", method: "session.judge", recipients: self.scorers(), body }
     }
@@ -141,11 +143,13 @@ impl Protocol for Panel {
             return RunStep::Wait;
         }
 
-        let judges = self.scorers();
-        // The author of the only answer cannot judge it.
-        let has_judges = !self.judges.is_empty() || judges.len() > 1;
+        let scorers = self.scorers();
+        // Without separate judges, the solvers score each other. That takes at least two answers,
+        // because a solver's score for its own answer does not count.
+        let can_be_judged = !self.judges.is_empty() || scorers.len() > 1;
         let is_last_round = self.is_judging || self.submitted_answers().next().is_none();
-        if is_last_round || !has_judges || !self.tokens.start_round(&judges) {
+        // `start_round` reserves tokens for the judging, and fails if the budget is used up.
+        if is_last_round || !can_be_judged || !self.tokens.start_round(&scorers) {
             return RunStep::End(self.finish());
         }
 
@@ -156,7 +160,7 @@ impl Protocol for Panel {
     fn tally(&self) -> RunTally {
         let mut rows = Vec::new();
         for (index, _) in self.submitted_answers() {
-            let amount = self.mean(index).unwrap_or(0);
+            let amount = self.mean_score(index).unwrap_or(0);
             rows.push(TallyRow { label: self.name(index), amount, max: 100 });
         }
 
@@ -199,7 +203,7 @@ impl Panel {
 
         let mut points = BTreeMap::new();
         for (author, _) in self.submitted_answers() {
-            let score = scores.remove(&label(author));
+            let score = scores.remove(&answer_number(author));
             // Judges do not see the authors, so they may score their own answer. It does not count.
             if author == judge {
                 continue;
@@ -228,7 +232,8 @@ impl Panel {
         self.names.get(index).cloned().unwrap_or_default()
     }
 
-    /// Returns the participants that score answers.
+    /// Returns the participants that score answers: the separate judges if there are any, and
+    /// otherwise the solvers that have answered.
     fn scorers(&self) -> Vec<usize> {
         if self.judges.is_empty() {
             self.submitted_answers().map(|(index, _)| index).collect()
@@ -246,14 +251,14 @@ impl Panel {
     }
 
     /// Returns the mean points of an answer; `None` without a score.
-    fn mean(&self, index: usize) -> Option<u64> {
-        let (sum, count) = self.points(index);
+    fn mean_score(&self, index: usize) -> Option<u64> {
+        let (sum, count) = self.score_sum_and_count(index);
         sum.checked_div(count)
     }
 
     /// Returns the sum and the number of the scores of an answer. If people have scored it, only
-    /// their scores count (K8).
-    fn points(&self, index: usize) -> (u64, u64) {
+    /// their scores count, so that models cannot outvote them (invariant K8 in `sessions`).
+    fn score_sum_and_count(&self, index: usize) -> (u64, u64) {
         let mut scores: Vec<u64> =
             self.people.iter().filter_map(|&person| self.score(person, index)).collect();
         if scores.is_empty() {
@@ -275,7 +280,7 @@ impl Panel {
         let mut winner = None;
         let mut best_mean = 0;
         for (index, _) in self.submitted_answers() {
-            let (sum, count) = self.points(index);
+            let (sum, count) = self.score_sum_and_count(index);
             // Thousandths are precise enough to tell apart the means of up to eight judges.
             let Some(mean) = (sum * 1_000).checked_div(count) else { continue };
 
@@ -312,8 +317,8 @@ impl Panel {
 
         let summary = match winner {
             Some(winner) => {
-                let points = self.mean(winner).unwrap_or(0);
-                let (_, judges) = self.points(winner);
+                let points = self.mean_score(winner).unwrap_or(0);
+                let (_, judges) = self.score_sum_and_count(winner);
                 let name = self.name(winner);
                 format!("{name} wins with {points} of 100 points by {judges} judges")
             }
@@ -352,7 +357,7 @@ fn solvers(participants: usize, judges: &[usize]) -> Vec<usize> {
     (0..participants).filter(|index| !judges.contains(index)).collect()
 }
 
-/// Returns the number under which judges see an answer.
-fn label(index: usize) -> String {
+/// Returns the number that identifies an answer to the judges, given the index of its author.
+fn answer_number(index: usize) -> String {
     (index + 1).to_string()
 }

@@ -19,7 +19,8 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
-/// Run of a majority of answers. The majority refers to all voters, as in a vote.
+/// State of the protocol in one session. An answer needs more than half of all voters to win,
+/// including the voters that did not respond.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Majority {
     agents: Vec<Name>,
@@ -61,7 +62,8 @@ impl Protocol for Majority {
     const DOC: &'static str = "Participants answer the subject briefly and independently, and the \
         answer of more than half of them wins.";
     const PARTICIPANT_RANGE: (usize, usize) = (1, MAX_AUTHORS);
-    // The majority implies a quorum, and a result without a majority still lists the answers.
+    // No separate quorum is needed, because a majority already takes answers from more than half of
+    // the voters. If fewer respond, the session should still end with the answers that it got.
     const QUORUM: u8 = 0;
     const NOTIFIES: bool = true;
     const MAX_ANSWER: usize = MAX_ANSWER;
@@ -187,12 +189,13 @@ impl Majority {
         self.groups().into_iter().find(|group| group.members.len() >= self.required_answers())
     }
 
-    /// Returns the answers of the voters that are not among the `leaders`, by name.
-    fn dissent(&self, leaders: &[usize]) -> BTreeMap<String, String> {
+    /// Returns the answers that differ from the most frequent answer, by the voter's name.
+    /// `supporters` are the voters that gave the most frequent answer.
+    fn dissent(&self, supporters: &[usize]) -> BTreeMap<String, String> {
         let mut dissent = BTreeMap::new();
         for (index, agent) in self.agents.iter().enumerate() {
             let Some(Some(ballot)) = self.answers.get(index) else { continue };
-            if !leaders.contains(&index) && !self.is_adviser(index) {
+            if !supporters.contains(&index) && !self.is_adviser(index) {
                 dissent.insert(agent.to_string(), ballot.answer.clone());
             }
         }
@@ -230,7 +233,8 @@ impl Majority {
 /// Returns the form in which answers are compared: without case, extra spaces, enclosing quotes or
 /// emphasis, and a final full stop.
 ///
-/// Only ASCII is folded, because the tables of Unicode differ between versions of Covey.
+/// Only ASCII letters are lowercased. Nodes with different versions of Covey may have different
+/// Unicode tables, and could then disagree about which answers are equal.
 fn normalize(answer: &str) -> String {
     const ENCLOSING: [char; 5] = [' ', '"', '\'', '`', '*'];
 

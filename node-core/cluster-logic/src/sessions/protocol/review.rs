@@ -1,8 +1,8 @@
 //! Review: the first participant proposes a text, the others criticise, and the proposer revises
 //! until all accept.
 //!
-//! Rounds of proposing and of reviewing alternate. If the permitted proposals or the budget run out
-//! first, the result is the last reviewed text with the objections to it.
+//! Rounds of proposing and of reviewing alternate. If the session reaches its limit of proposals or
+//! uses up its budget first, the result is the last reviewed text with the objections to it.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,8 @@ pub(in crate::sessions) struct Review {
     agents: Vec<Name>,
     /// Maximum number of proposals.
     rounds: u64,
-    /// Number of reviewed proposals.
+    /// Number of proposals sent to the reviewers so far. This is not the session's round number,
+    /// since each proposal takes two rounds.
     round: u64,
     /// Current proposal; `None` until the proposer answers.
     proposal: Option<String>,
@@ -42,7 +43,8 @@ pub(in crate::sessions) struct Review {
     /// Whether the current round asks the reviewers, rather than the proposer.
     is_reviewing: bool,
     tokens: TokenMeter,
-    /// People among the reviewers. No text is accepted without each of them (K8).
+    /// Reviewers that are people. A text counts as accepted only if each of them accepts it
+    /// (invariant K8 in `sessions`).
     people: Vec<usize>,
 }
 
@@ -201,6 +203,7 @@ impl Review {
             return RunStep::End(self.finish());
         }
 
+        // The verdicts so far were about the previous proposal.
         self.verdicts = vec![None; self.agents.len()];
         self.round += 1;
         self.is_reviewing = true;
@@ -212,9 +215,10 @@ impl Review {
         // A reviewer that has not responded is not asked again.
         self.reviewers.retain(|&index| matches!(self.verdicts.get(index), Some(Some(_))));
 
-        // Once a person has dropped out, no revision could be accepted any more (K8).
+        // Revising is pointless if nobody objects. It is also pointless once a person has dropped
+        // out, because no text can be accepted without that person.
         let is_last_round =
-            self.dissent().is_empty() || self.round >= self.rounds || self.lacks_person();
+            self.dissent().is_empty() || self.round >= self.rounds || self.has_person_dropped_out();
         if is_last_round || !self.tokens.start_round(&[PROPOSER]) {
             return RunStep::End(self.finish());
         }
@@ -225,7 +229,7 @@ impl Review {
     }
 
     /// Returns `true` if a person has failed to review a proposal.
-    fn lacks_person(&self) -> bool {
+    fn has_person_dropped_out(&self) -> bool {
         self.people.iter().any(|person| !self.reviewers.contains(person))
     }
 
@@ -249,8 +253,10 @@ impl Review {
     fn finish(&self) -> RunResult {
         let accept_count = self.count_accepting();
         let dissent = self.dissent();
-        let settled =
-            self.is_reviewing && accept_count > 0 && dissent.is_empty() && !self.lacks_person();
+        let settled = self.is_reviewing
+            && accept_count > 0
+            && dissent.is_empty()
+            && !self.has_person_dropped_out();
 
         // If a revision was never reviewed, the result is the previous proposal, because that is
         // the text which the verdicts are about.

@@ -15,8 +15,10 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
-/// Maximum length of a response in bytes, about 1,200 words. With at most [`MAX_AUTHORS`]
-/// participants and five rounds, all running sessions stay below the size limit of variables.
+/// Maximum length of a response in bytes, about 1,200 words.
+///
+/// Responses are kept in the replicated state. With at most [`MAX_AUTHORS`] participants and five
+/// rounds, all running sessions together take less space there than the cluster's variables may.
 pub(super) const MAX_ANSWER: usize = 8 * 1_024;
 /// Maximum number of participants.
 pub(super) const MAX_AUTHORS: usize = 8;
@@ -32,31 +34,31 @@ pub struct TextResult {
     pub dissent: BTreeMap<String, String>,
     /// Number of tokens that the participants reported; `None` if no participant did.
     pub tokens: Option<u64>,
-    /// Cost in thousandths of a credit, by the stated prices. Participants without a report count with
-    /// the tokens that were reserved for them.
+    /// Cost in thousandths of a credit, according to the `prices` option. A participant that did
+    /// not report its usage is assumed to have used all the tokens it was allowed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub cost_thousandths: Option<u64>,
 }
 
-/// Budgets in tokens and credits, and the tokens that participants report.
+/// Keeps a session within its budgets of tokens and credits.
 ///
-/// Each round reserves the largest possible consumption of the asked participants. When a
-/// participant reports its tokens, the unused part is released. Without a report, as after a
-/// failure, the whole reservation counts as consumed.
+/// At the start of a round, we give each asked participant a token limit, and charge it that many
+/// tokens in advance. When the participant reports what it really used, we correct the charge. If
+/// it never reports, for example because it failed, the full charge stays.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TokenMeter {
     /// Budget in tokens.
     budget: Option<u64>,
     /// Sum of the reported tokens; `None` until a participant reports any.
     used: Option<u64>,
-    /// Tokens for each response of the current round.
+    /// Token limit for each response in the current round; `None` without a budget.
     share: Option<u64>,
     /// Budget in thousandths of a credit.
     credits: Option<u64>,
     /// Price of a token by participant, in thousandths of a credit; empty unless all have a price.
     prices: Vec<u64>,
-    /// Reported and reserved tokens by participant.
+    /// Tokens charged to each participant so far, including those charged in advance.
     charged: Vec<u64>,
 }
 
@@ -109,10 +111,11 @@ impl TokenMeter {
             return Ok(meter);
         }
 
-        // A budget is too small even for the first round. The error names it, with its minimum.
-        let tokens = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
+        // One of the budgets is too small even for the first round. Tell the user which one, and
+        // how large it must be to allow one token per recipient.
+        let min_tokens = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
         let (option, min) = match meter.budget {
-            Some(budget) if budget < tokens => (Self::TOKENS, tokens),
+            Some(budget) if budget < min_tokens => (Self::TOKENS, min_tokens),
             _ => (Self::CREDITS, meter.price_of(recipients).div_ceil(1_000)),
         };
         let problem = InvalidOption::OutOfRange { min, max: u64::MAX };
@@ -124,8 +127,8 @@ impl TokenMeter {
         options: &SessionOptions,
         agents: &[Name],
     ) -> Result<Option<Vec<u64>>, SessionError> {
-        let stated = options.amounts(Self::PRICES.name);
-        for (name, _) in &stated {
+        let price_list = options.amounts(Self::PRICES.name);
+        for (name, _) in &price_list {
             if !agents.iter().any(|agent| agent.as_str() == name) {
                 return Err(SessionError::invalid_option(
                     Self::PRICES.name,
@@ -136,7 +139,8 @@ impl TokenMeter {
 
         let mut prices = Vec::new();
         for agent in agents {
-            let Some((_, price)) = stated.iter().find(|(name, _)| name == agent.as_str()) else {
+            let Some((_, price)) = price_list.iter().find(|(name, _)| name == agent.as_str())
+            else {
                 return Ok(None);
             };
             prices.push(*price);
@@ -144,8 +148,8 @@ impl TokenMeter {
         Ok(Some(prices))
     }
 
-    /// Divides the rest of the budgets among the `recipients` of the next round, and reserves their
-    /// parts. Returns `false` if the rest does not allow one token for each.
+    /// Divides what is left of the budgets among the `recipients` of the next round, and charges
+    /// them in advance. Returns `false` if there is not even one token left for each.
     pub(super) fn start_round(&mut self, recipients: &[usize]) -> bool {
         let count = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
         let charged = self.charged.iter().copied().fold(0, u64::saturating_add);
@@ -157,6 +161,7 @@ impl TokenMeter {
         let share_by_credits =
             self.credits.map(|credits| credits.saturating_sub(cost) / price.max(1));
 
+        // If both budgets are set, the tighter one applies.
         self.share = match (share_by_tokens, share_by_credits) {
             (Some(by_tokens), Some(by_credits)) => Some(by_tokens.min(by_credits)),
             (share, None) | (None, share) => share,
@@ -171,8 +176,10 @@ impl TokenMeter {
         !self.is_used_up()
     }
 
-    /// Returns the tokens for each response; `None` without a budget. The value is constant during
-    /// a round, because a node that takes over the session must repeat the same question.
+    /// Returns the token limit for each response; `None` without a budget.
+    ///
+    /// The limit is part of the question. It stays constant during a round, because a node that
+    /// takes over the session must repeat exactly the same question.
     pub(super) fn share(&self) -> Option<u64> {
         self.share
     }
@@ -182,14 +189,15 @@ impl TokenMeter {
         self.share == Some(0)
     }
 
-    /// Replaces the reserve of a participant by the reported tokens, if any.
+    /// Records the usage that a participant has reported, in place of what it was charged in
+    /// advance. Does nothing if the response included no report.
     pub(super) fn add(&mut self, index: usize, tokens: Option<u64>) {
         let Some(tokens) = tokens else { return };
 
         self.used = Some(self.used.unwrap_or(0).saturating_add(tokens));
         if let Some(charged) = self.charged.get_mut(index) {
-            let without_reservation = charged.saturating_sub(self.share.unwrap_or(0));
-            *charged = without_reservation.saturating_add(tokens);
+            let earlier_rounds = charged.saturating_sub(self.share.unwrap_or(0));
+            *charged = earlier_rounds.saturating_add(tokens);
         }
     }
 
@@ -198,7 +206,7 @@ impl TokenMeter {
         self.used
     }
 
-    /// Returns the cost in thousandths of a credit, including reserved tokens; `None` unless all
+    /// Returns the cost of all charged tokens in thousandths of a credit; `None` unless all
     /// participants have a price.
     pub(super) fn cost(&self) -> Option<u64> {
         if self.prices.is_empty() {

@@ -20,9 +20,9 @@ use crate::sessions::{
 
 /// Run of a weighted vote.
 ///
-/// A response adds weight × confidence × vote to the support, which is measured against the total
-/// weight: a missing response adds nothing. Weights are derived from the records of earlier
-/// sessions at the start, and then fixed.
+/// Each response adds weight × confidence × approval to the *support*. The subject is approved if
+/// the support reaches a given percentage of its possible maximum. A missing response adds nothing,
+/// so it has the same effect as a rejection. The weights are fixed when the run starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Weighted {
     /// Support that is required for approval, in percent of the maximum.
@@ -69,7 +69,7 @@ const FULL_SUPPORT: u64 = 100 * 100;
 /// Approval in percent that is neither for nor against.
 const NEUTRAL: u64 = 50;
 
-/// Verdicts by minimum support, in percent of the total weight.
+/// Verdicts, each with the support that it needs in percent of the maximum. Less means "reject".
 const VERDICT_BANDS: [(u64, &str); 3] = [(70, "strong approve"), (50, "approve"), (30, "neutral")];
 
 impl Protocol for Weighted {
@@ -219,7 +219,7 @@ impl Weighted {
     }
 
     /// Returns the verdict that `support` reaches.
-    fn band(&self, support: u64) -> &'static str {
+    fn verdict_for(&self, support: u64) -> &'static str {
         for (min_percent, verdict) in VERDICT_BANDS {
             if support * 100 >= min_percent * self.maximum_support() {
                 return verdict;
@@ -228,8 +228,8 @@ impl Weighted {
         "reject"
     }
 
-    /// Returns `true` if no pending response can change the verdict. Responses can only add
-    /// support.
+    /// Returns `true` if the `awaited` responses cannot change the outcome. A response can only add
+    /// support, so it is enough to compare the two extremes: all reject, or all fully approve.
     fn is_decided(&self, awaited: &[usize]) -> bool {
         let awaited_weight: u64 = awaited
             .iter()
@@ -239,7 +239,7 @@ impl Weighted {
         let min_support = self.support();
         let max_support = min_support + awaited_weight * FULL_SUPPORT;
 
-        self.band(min_support) == self.band(max_support)
+        self.verdict_for(min_support) == self.verdict_for(max_support)
             && self.is_approved(min_support) == self.is_approved(max_support)
     }
 
@@ -251,6 +251,7 @@ impl Weighted {
                 sum += voter.weight * ballot.confidence;
             }
         }
+        // The factor 10 converts percent to thousandths.
         sum * 10 / self.total_weight().max(1)
     }
 
@@ -274,7 +275,7 @@ impl Weighted {
                 self.threshold
             ),
             result: json!({
-                "decision": self.band(support),
+                "decision": self.verdict_for(support),
                 "support_permille": thousandths,
                 "confidence_permille": self.confidence(),
                 "threshold_percent": self.threshold,
@@ -300,14 +301,15 @@ fn weight_of(agent: &Name, options: &SessionOptions, table: &ParticipantTable<'_
     }
 }
 
-/// Returns 0.3 accuracy + 0.2 consistency + 0.3 domain + 0.2 performance, in thousandths.
+/// Scores a participant's track record, in thousandths. Accuracy and the record in `domain` count
+/// 30 % each; consistency and performance count 20 % each.
 fn expertise(record: &ParticipantRecord, domain: &Name) -> u64 {
     let correctness = record.accuracy() + record.in_domain(domain);
     (correctness * 3 + (record.consistency() + record.performance()) * 2) / 10
 }
 
-/// Returns the weight for a score x, both in thousandths: 2·x^0.7 from 0.8 on, 1.5·x from 0.6 on,
-/// 1.2·x from 0.4 on, and else x; limited to 0.1 to 3.
+/// Converts a score to a weight, both in thousandths. Good scores are boosted: a score of 300 gives
+/// a weight of 300, but a score of 1,000 gives 2,000. Even the worst score keeps a small weight.
 fn weight_for_score(score: u64) -> u64 {
     let score = score.min(1_000);
     let weight = match score {
@@ -319,8 +321,10 @@ fn weight_for_score(score: u64) -> u64 {
     weight.clamp(100, 3_000)
 }
 
-/// Returns the greatest y with y^10 ≤ x^7, all in thousandths up to 1,000. Integer arithmetic
-/// yields the same result on every node.
+/// Returns x^0.7, rounded down. `x` and the result are in thousandths, up to 1,000.
+///
+/// Floating-point results may differ between nodes, so we use integers, and search for the greatest
+/// y with y^10 ≤ x^7.
 fn power_seven_tenths(x: u64) -> u64 {
     // In thousandths, (y / 1000)^10 ≤ (x / 1000)^7 becomes y^10 ≤ x^7 · 10^9.
     let target = u128::from(x).pow(7) * 10_u128.pow(9);

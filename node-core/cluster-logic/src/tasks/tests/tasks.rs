@@ -156,6 +156,15 @@ fn task_expires_at_its_time_and_not_before() {
 }
 
 #[test]
+fn task_that_is_named_twice_is_cancelled_once() {
+    let (mut tasks, id) = single_task();
+
+    let response = apply(&mut tasks, context_at(SECOND), TaskCommand::Cancel(vec![id, id]));
+
+    assert_eq!(response, Ok(TaskResponse::Cancelled(vec![id])));
+}
+
+#[test]
 fn cancelled_task_takes_no_result() {
     let (mut tasks, id) = single_task();
     assign(&mut tasks, SECOND, id, 1);

@@ -13,8 +13,10 @@ use super::{DataService, Evaluation};
 use crate::{outbox::Outbox, supervision::Supervision};
 
 impl Evaluation<'_> {
-    /// Returns `true` while the last snapshot of a crashed instance has to wait. The host sets
-    /// edits of original folders aside only if its catalog names a successor.
+    /// Returns `true` while the final snapshot of a crashed instance has to be postponed.
+    ///
+    /// The host treats changes in the originals as a person's edits only if its catalog already
+    /// names a successor. A snapshot taken too early would count them as the stack's own work.
     pub(super) fn awaits_successor(&self, catalog: &Catalog, supervision: &Supervision) -> bool {
         let Some(desired) = &self.desired else { return false };
         let Some(folder) = &catalog.folder else { return false };
@@ -37,8 +39,10 @@ impl Evaluation<'_> {
             && (!supervision.is_settled() || inputs.wait_for_unseen_member(desired).is_some())
     }
 
-    /// Returns the operation that frees an edited folder after a person's decision. Discards edits
-    /// that were taken back.
+    /// Returns the operation that stops protecting the edits in the originals, once a person has
+    /// adopted or discarded them, or they no longer belong to this agent.
+    ///
+    /// If the person has reverted the edits by hand, their conflict is discarded automatically.
     pub(super) fn settle_edits(
         &self,
         catalog: &Catalog,
@@ -50,8 +54,9 @@ impl Evaluation<'_> {
         }
 
         let version = &folder.version;
-        let is_used = self.lineage.head().is_some_and(|head| head.version.descends_from(version));
-        if is_used || self.lineage.is_discarded(version) || !self.lineage.is_current(version) {
+        let is_adopted =
+            self.lineage.head().is_some_and(|head| head.version.descends_from(version));
+        if is_adopted || self.lineage.is_discarded(version) || !self.lineage.is_current(version) {
             return Some(DataOperation::ReleaseEdits(version.clone()));
         }
 

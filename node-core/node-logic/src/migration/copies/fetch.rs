@@ -29,14 +29,17 @@ impl SnapshotCopies {
         out: &mut Outbox,
     ) {
         self.fetching.remove(name);
-        self.find_snapshot(name, epoch, BTreeSet::new(), BTreeMap::new(), view, out);
+
+        let failed_nodes = BTreeSet::new();
+        let timeouts_by_node = BTreeMap::new();
+        self.restore_or_fetch(name, epoch, failed_nodes, timeouts_by_node, view, out);
     }
 
     /// Restores the local snapshot if no live node has a newer one, and otherwise requests the
     /// newest from a node that is not in `failed`.
     ///
     /// The instance starts without a state if no snapshot is reachable.
-    pub(super) fn find_snapshot(
+    pub(super) fn restore_or_fetch(
         &mut self,
         name: &Name,
         epoch: Epoch,
@@ -45,7 +48,7 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        // Only a snapshot of the instance's own generation may be restored.
+        // A deliberate restart begins a new generation, which must not get the old state back.
         let generation = status_of(view.gossip, self.me, name).map(|status| status.generation);
         let mut remote_copies = published_copies(name, view);
         remote_copies.retain(|copy| {
@@ -65,7 +68,7 @@ impl SnapshotCopies {
         }
 
         let Some(source) = newest_live else {
-            // The state counts as lost only if a snapshot exists, on an absent or failed node.
+            // Report a loss only if a snapshot exists, but its node is offline or did not deliver.
             let unreachable_node = match remote_copies.iter().max() {
                 Some(copy) => Some(copy.node),
                 None => failed.first().copied(),

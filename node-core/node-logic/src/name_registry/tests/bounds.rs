@@ -57,6 +57,17 @@ fn full_node_refuses_more_names_even_in_a_batch() {
 }
 
 #[test]
+fn refused_name_is_refused_again_in_the_same_batch() {
+    let mut world = World::new();
+    world.registry.own_count = Registry::CAPACITY;
+
+    let outcomes = world.register_all(None, vec![(named("name"), metadata(&[])); 2]);
+
+    let full = || Err(CommandError::Full { capacity: Registry::CAPACITY });
+    assert_eq!(outcomes, [full(), full()]);
+}
+
+#[test]
 fn metadata_beyond_its_bounds_is_refused() {
     let mut world = World::new();
 

@@ -2,7 +2,7 @@
 //!
 //! A *standby* is a node that would take a project (an agent made of containers) over if its host
 //! were lost. It fetches the images in advance, so that a takeover does not wait for a download.
-//! The shell asks [`Node::watched_images`] what to fetch, and reports back what it has found.
+//! `covey-node` asks [`Node::watched_images`] what to fetch, and reports back what it has found.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -24,7 +24,7 @@ use crate::{
     supervision::{HoldReason, desired_state, name_of, summary_of, unmet_of, versions_of},
 };
 
-/// Images that this node has to keep in its engine.
+/// Images that this node has to keep in its container engine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WatchedImages {
     /// Name of the specification.
@@ -32,12 +32,13 @@ pub struct WatchedImages {
     pub images: ServiceImages,
     /// `true` if this node also looks for newer images.
     pub checks_updates: bool,
-    /// Present report of this node.
+    /// What this node has last reported about these images.
     pub report: ImageReport,
 }
 
 impl Node {
-    /// Returns the images of the projects that this node runs, would take over, or is chosen for.
+    /// Returns the images of the projects that this node runs, would take over, or is pinned to
+    /// run.
     #[must_use]
     pub fn watched_images(&self) -> Vec<WatchedImages> {
         let standby_for = self.standby_projects();
@@ -65,12 +66,14 @@ impl Node {
         let is_standby = standby_for.contains(name);
         let is_pinned_here = desired.intent.pin == Some(self.me);
         let is_host = self.gossip.record_of(self.me, &NodeRecordKey::Agent(name.clone())).is_some();
-        let is_candidate = is_standby || is_pinned_here || is_host || self.depends_on_members(spec);
+        let is_candidate =
+            is_standby || is_pinned_here || is_host || self.needs_images_from_members(spec);
 
+        // `may_check` tells whether this node would agree to run the agent at all.
         is_candidate && desired.intent.run && self.may_check(&desired)
     }
 
-    /// Returns the images of all kept versions of all agents.
+    /// Returns the images of all agents, including those of earlier versions that are still stored.
     #[must_use]
     pub fn kept_images(&self) -> BTreeSet<PinnedImage> {
         self.projects().flat_map(|spec| self.images_of_versions(&spec.name)).collect()
@@ -78,8 +81,8 @@ impl Node {
 
     /// Returns the members from which this node may load images.
     ///
-    /// An archive can replace any tag of the engine, so its sender must be allowed to run programs
-    /// here anyway.
+    /// Loading an image archive can overwrite any tag in the container engine, so the sender could
+    /// make this node run its code. Only members that may run programs here anyway are accepted.
     #[must_use]
     pub fn image_sources(&self) -> Vec<NodeId> {
         let Some(own) = summary_of(&self.gossip, self.me) else { return Vec::new() };
@@ -99,8 +102,8 @@ impl Node {
         sources
     }
 
-    /// Returns `true` if `image` belongs to a kept version of an agent that may run here, and whose
-    /// data `receiver` may have.
+    /// Returns `true` if this node may send `image` to `receiver`. The agent must be allowed to run
+    /// here, `receiver` must be trusted with its data, and one of its versions must use the image.
     #[must_use]
     pub fn may_send_image(&self, agent: &Name, image: &PinnedImage, receiver: NodeId) -> bool {
         let Some(spec) = self.spec(agent) else { return false };
@@ -123,7 +126,7 @@ impl Node {
             .is_some_and(|report| report.presence == ImagePresence::Present)
     }
 
-    /// Returns the requirements of an agent that need a check on this node.
+    /// Returns the programs, folders and images that this node has to check for an agent.
     ///
     /// An image is left out if it is present already. It is also left out if a secret holds the
     /// login for its registry, because the check cannot use that login.
@@ -208,7 +211,7 @@ impl Node {
         Some(notice.remedy(Remedy::view_agent(&instance)))
     }
 
-    /// Returns the report of `node` about the present images of `spec`.
+    /// Returns the image report of `node`, unless it is about other images than `spec` now uses.
     pub(super) fn image_report(&self, spec: &AgentSpec, node: NodeId) -> Option<&ImageReport> {
         let record = self.gossip.record_of(node, &NodeRecordKey::Images(spec.name.clone()))?;
         let NodeRecord::Images(report) = record else { return None };
@@ -257,9 +260,11 @@ impl Node {
         names
     }
 
-    /// Returns `true` if this node lacks only images that no registry gives it. Placement ignores
-    /// such a node until a member has sent them.
-    fn depends_on_members(&self, spec: &AgentSpec) -> bool {
+    /// Returns `true` if all that this node lacks for `spec` are images that it cannot pull.
+    ///
+    /// Placement skips a node that lacks an image, so this node would never become a standby. It
+    /// has to fetch the images from another member first.
+    fn needs_images_from_members(&self, spec: &AgentSpec) -> bool {
         let Some(unmet) = unmet_of(&self.gossip, self.me) else { return false };
         let mut lacking = spec.requirements();
         lacking.retain(|requirement| unmet.contains_key(requirement));

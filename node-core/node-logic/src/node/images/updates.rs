@@ -1,8 +1,8 @@
 //! Newer images of projects: notices, automatic updates, and rollbacks.
 //!
 //! The host of a project (an agent made of containers) reports whether the tags of its images now
-//! stand for newer images. From those reports this file derives what people see, and what the shell
-//! may update at night. A new version is on *trial* until its instances have started and run for a
+//! stand for newer images. From those reports this file derives what people see, and what may be
+//! updated at night. A new version is on *trial* until its instances have started and run for a
 //! few seconds. A *pin* fixes the exact image for which a tag stood, so that a rollback finds it.
 
 use std::collections::BTreeMap;
@@ -52,12 +52,14 @@ impl Node {
             updater: self.updater(spec),
             unprotected: spec.unprotected_places(),
             obstacles: spec.update_obstacles(),
-            undo: self.undo(spec),
+            undo: self.available_rollback(spec),
         })
     }
 
-    /// Returns the services that this node should update at night, by agent. There are none during
-    /// the trial of a project, so that a computer migrates one database at a time.
+    /// Returns the services that this node should update at night, by agent.
+    ///
+    /// An update may migrate a database, and a computer should do only one such migration at a
+    /// time. So nothing is returned while any project is on trial.
     #[must_use]
     pub fn automatic_updates(&self) -> BTreeMap<Name, Vec<String>> {
         let is_busy = self.projects().any(|spec| self.has_active_trial(spec));
@@ -77,7 +79,7 @@ impl Node {
 
     /// Returns `true` if a project is on trial, and one of its instances starts or runs.
     fn has_active_trial(&self, spec: &AgentSpec) -> bool {
-        if self.trial(spec).is_none() {
+        if self.update_on_trial(spec).is_none() {
             return false;
         }
 
@@ -87,7 +89,8 @@ impl Node {
 
     /// Returns `true` if this node may update `services` now, without asking a person.
     fn may_update_automatically(&self, spec: &AgentSpec, services: &[String]) -> bool {
-        // A failed update must be reversible, and an image without a pin cannot be restored.
+        // A failed update must be reversible. An image without a pin cannot be restored, and
+        // neither can storage that snapshots do not cover (an "obstacle").
         let are_images_pinned = spec.runtime.images().values().all(|image| image.hash().is_some());
         if !are_images_pinned || !spec.update_obstacles().is_empty() {
             return false;
@@ -106,7 +109,8 @@ impl Node {
         self.agent(name).is_some_and(|agent| agent.health == health)
     }
 
-    /// Returns `true` if the image with this hash has failed in a service, or was undone.
+    /// Returns `true` if automatic updates must not install the image `hash` in `service`, because
+    /// an update to it has failed or was undone.
     #[must_use]
     pub fn skips_image(&self, spec: &AgentSpec, service: &str, hash: &str) -> bool {
         if let Some(update) = Update::of(&self.gossip, &spec.name)
@@ -193,7 +197,8 @@ impl Node {
     /// Returns the image of each service, and whether a newer image exists.
     fn service_images(&self, spec: &AgentSpec) -> Vec<ServiceImageView> {
         let check = self.image_check(spec);
-        let fallback = self.trial(spec).and_then(|update| update.fallback());
+        // During a trial, the fallback is the previous version, which returns if the trial fails.
+        let fallback = self.update_on_trial(spec).and_then(|update| update.fallback());
         let on_trial = fallback.map(|old| changed_services(old.spec, spec)).unwrap_or_default();
 
         let mut views = Vec::new();
@@ -229,15 +234,18 @@ impl Node {
     }
 
     /// Returns the update of an agent that has neither failed nor completed yet.
-    fn trial(&self, spec: &AgentSpec) -> Option<Update<'_>> {
+    fn update_on_trial(&self, spec: &AgentSpec) -> Option<Update<'_>> {
         Update::of(&self.gossip, &spec.name)
             .filter(|update| update.failure().is_none() && !update.is_complete())
     }
 
-    /// Returns the node that writes the automatic updates of an agent: its owner.
+    /// Returns the node that applies the automatic updates of an agent, which is normally its
+    /// owner.
     ///
-    /// The writer becomes the owner. The host therefore stands in for an absent owner, such as a
-    /// laptop at night, only if the agent gains no rights by that and need not return home.
+    /// The owner may be offline, like a laptop at night. The host can then stand in, but whoever
+    /// writes an update becomes the agent's new owner. So the host does this only if the agent
+    /// gains no rights from it, and already runs on its `home`, the computer that its mounts refer
+    /// to.
     fn updater(&self, spec: &AgentSpec) -> Option<NodeId> {
         let Runtime::Project(project) = &spec.runtime else { return None };
         let owner = owner_of(&self.gossip, &spec.name)?;
@@ -254,8 +262,8 @@ impl Node {
 
     /// Returns the rollback to the version before the latest change of images, unless that change
     /// was itself a rollback.
-    fn undo(&self, spec: &AgentSpec) -> Option<UndoView> {
-        if self.trial(spec).is_some() {
+    fn available_rollback(&self, spec: &AgentSpec) -> Option<UndoView> {
+        if self.update_on_trial(spec).is_some() {
             return None;
         }
 
@@ -271,7 +279,8 @@ impl Node {
             after = before;
         };
 
-        // A rollback marks the image that it leaves as skipped.
+        // A rollback marks the image that it removes as skipped. So if `after` skips an image that
+        // `before` used, this change was a rollback.
         let old_images = before.spec.runtime.images();
         let was_rollback = old_images.iter().any(|(service, image)| {
             image.hash().is_some() && skipped_image(after.spec, service) == image.hash()
@@ -280,9 +289,14 @@ impl Node {
             return None;
         }
 
-        // An agent with data can return only while the snapshot from before the update is kept.
+        // An agent with data can be rolled back only while the snapshot from before the update
+        // exists.
         let with_data = spec.data.is_some();
-        let at = if with_data { self.way_back(spec, before.number)? } else { after.written.wall };
+        let at = if with_data {
+            self.rollback_snapshot_time(spec, before.number)?
+        } else {
+            after.written.wall
+        };
         if self.now.wall.since(at) > BeforeUpdate::RETENTION {
             return None;
         }
@@ -291,9 +305,9 @@ impl Node {
         Some(UndoView { version: before.number, services, at, with_data, undoes_edits })
     }
 
-    /// Returns the time of the snapshot that was taken before `version` was replaced, if a present
+    /// Returns the time of the snapshot that was taken before `version` was replaced, if an online
     /// member has that snapshot.
-    fn way_back(&self, spec: &AgentSpec, version: u32) -> Option<Wall> {
+    fn rollback_snapshot_time(&self, spec: &AgentSpec, version: u32) -> Option<Wall> {
         let instance = spec.instances().next()?;
         let lineage = Lineage::of(&instance, self.local_view());
 

@@ -1,7 +1,7 @@
 //! Start of a node: its state from the disk, or a new cluster.
 //!
-//! The shell reads the disk and passes the result to [`Node::new`], which builds the services and
-//! runs a first step. A new node therefore has effects to poll before any input.
+//! `covey-node` reads the disk and passes the result to [`Node::new`], which builds the services
+//! and lets them act on the restored state. A new node therefore has effects before any input.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -100,7 +100,7 @@ impl Node {
             imported: ImportedAgents::new(),
             read_only: None,
             replies: Vec::new(),
-            unsynced: BTreeMap::new(),
+            replies_awaiting_disk: BTreeMap::new(),
             leaving: None,
             graceful_leave: None,
             hand_over: None,
@@ -122,7 +122,8 @@ impl Node {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
 
-        // The disk also holds the writes that a revocation has made void.
+        // The disk also holds writes that are invalid because their author's rights were revoked.
+        // They have to be filtered out again after every start.
         if *self.roster.revoked() != Revocations::default() {
             self.enforce_limits(now);
         }
@@ -138,7 +139,8 @@ impl Node {
         self.crdt.rebuild_index(&self.gossip);
         self.on_roster(now);
 
-        // Recomputes the away state, because the battery may have been removed since the last run.
+        // Change nothing, but decide again whether this computer is away from home. That applies
+        // only to portable computers, and the battery may have been removed since the last run.
         self.relocate(|_, _| {});
 
         let view = local_view!(self);
@@ -148,7 +150,8 @@ impl Node {
         self.finish(now);
     }
 
-    /// Shares the certificate of this node, with a stamp that loses to every regular write.
+    /// Shares the certificate of this node. It gets the oldest possible timestamp, so that it never
+    /// overwrites what an admin has written, such as a newer certificate.
     pub(in crate::node) fn share_own_certificate(&mut self, now: Now) {
         let certificate = SharedValue::Member(Arc::new(self.profile.certificate.clone()));
         let stamp = Stamp::oldest(self.me);

@@ -24,8 +24,9 @@ impl Node {
         self.registry.send_lease_requests(&mut self.out);
 
         if self.out.take_leading_epoch() {
-            // The epoch is later than every stored stamp. Rewriting a shared value stores a newer
-            // stamp, so that the clock, and with it the epochs, do not go back after a restart.
+            // This step issued an epoch that is far ahead of the wall clock. After a restart, the
+            // node's clock continues from the newest timestamp on disk, so it could issue a lower
+            // epoch. Writing any shared value stores a new timestamp; the node's name will do.
             let name = SharedValue::NodeName(self.profile.name.clone());
             self.out.write_shared(SharedKey::NodeName(self.me), name);
             self.process_events(now);
@@ -36,7 +37,7 @@ impl Node {
         for (ticket, result) in self.registry.take_answers() {
             self.out.effect(Effect::Reply { ticket, result });
         }
-        self.settle_events(now);
+        self.finish_event_store_step(now);
 
         let records = self.out.take_records();
         let replies = std::mem::take(&mut self.replies);
@@ -52,12 +53,12 @@ impl Node {
         self.events.on_append(ticket);
         self.migration.on_append(ticket);
         self.crdt.on_append(ticket);
-        self.unsynced.insert(ticket, replies);
+        self.replies_awaiting_disk.insert(ticket, replies);
         self.out.effect(Effect::Append { ticket, records });
     }
 
-    /// Answers commands that waited for replicas of events, and drops expired events.
-    fn settle_events(&mut self, now: Now) {
+    /// Answers commands that waited for their events to be copied, and drops expired events.
+    fn finish_event_store_step(&mut self, now: Now) {
         self.events.finish_step(
             now,
             || store_context(self.me, &self.roster, &self.membership),
@@ -80,12 +81,14 @@ impl Node {
             let view = local_view!(self);
             self.supervision.reconcile(now, view, &mut self.out);
 
-            // The data service reads the published status of the local agents, so it runs only once
-            // all pending records are published.
-            if self.out.is_settled() {
+            // The data service reads the published status of the local agents. A pending event may
+            // be about to change that status, so the service waits for a later round.
+            let has_pending_events = !self.out.is_settled();
+            if !has_pending_events {
                 self.data.advance(&self.supervision, view, &mut self.out);
             }
-            if self.supervision.is_settled() {
+            let has_caught_up_with_members = self.supervision.is_settled();
+            if has_caught_up_with_members {
                 self.secrets.distribute(&self.key, view, &mut self.out);
             }
 
@@ -104,9 +107,9 @@ impl Node {
         // The node itself reacts first. The arms that return consume the event.
         match &event {
             InternalEvent::PublishRecord(..) | InternalEvent::WriteShared(..) => {
-                return self.write(now, event);
+                return self.write_to_gossip(now, event);
             }
-            // Every member notices a change of liveness, but only a few witnesses record it.
+            // Every member notices when another one comes or goes, but only a few record the event.
             InternalEvent::Event(None, kind) if !self.is_witness_of(kind) => return,
             InternalEvent::Event(actor, kind) => {
                 return self.events.append(now, *actor, kind.clone(), &mut self.out);
@@ -136,6 +139,8 @@ impl Node {
                 self.gossip.fence_incarnation(*node, *incarnation, &mut self.out);
             }
             InternalEvent::Synced(node) => {
+                // This node now knows the cluster's agents, so any name conflicts with the agents
+                // that it brought along have been resolved.
                 self.imported.clear();
                 self.membership.on_synced();
                 self.on_leave_synced(now, *node);
@@ -148,6 +153,7 @@ impl Node {
                 self.on_member_seen(*node);
             }
             InternalEvent::Resumed => {
+                // The computer may have woken up in another network, so forget the old ones.
                 self.on_networks(Vec::new());
                 self.end_sleep();
                 self.compare_digests(now);
@@ -167,7 +173,7 @@ impl Node {
     }
 
     /// Applies a `PublishRecord` or `WriteShared` event to the gossip state.
-    fn write(&mut self, now: Now, event: InternalEvent) {
+    fn write_to_gossip(&mut self, now: Now, event: InternalEvent) {
         match event {
             InternalEvent::PublishRecord(key, value) => {
                 self.gossip.write_record(now, key, value, &mut self.out);

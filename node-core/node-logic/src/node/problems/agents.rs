@@ -36,7 +36,7 @@ impl Node {
 
             let problem = match inputs.reported_holder(&desired) {
                 Some((host, status)) => self.hosted_problem(&desired, host, status, inputs),
-                // A computer that is away cannot tell whether its agents run on the nodes at home.
+                // A laptop that is away from home cannot tell whether the agent runs at home.
                 None if self.is_away() => None,
                 None => self.unplaced_problem(&desired, inputs),
             };
@@ -55,7 +55,7 @@ impl Node {
         inputs: DecisionInputs<'_>,
     ) -> Option<ProblemView> {
         if let Some(problem) = crash_problem(&desired.name, status, self.now.wall) {
-            return Some(offer_move(problem, desired, host, inputs));
+            return Some(with_move_remedy(problem, desired, host, inputs));
         }
 
         service_problem(&desired.name, status)
@@ -74,7 +74,9 @@ impl Node {
         }
 
         let name = &desired.name;
-        let reasons = inputs.waiting_reasons(desired, true);
+        // This node catches up with the members by itself, so that wait is never a problem.
+        let assume_caught_up = true;
+        let reasons = inputs.waiting_reasons(desired, assume_caught_up);
         for reason in &reasons {
             if let Some(problem) = self.dependency_problem(name, reason, inputs) {
                 return Some(problem);
@@ -107,7 +109,8 @@ impl Node {
             return problem.detail(detail).remedy(Remedy::set_secret(secret));
         }
 
-        // A hosted API that refuses its key names the secret in the error.
+        // If the error mentions a secret, its value is probably wrong. This happens when a hosted
+        // API rejects its key.
         let detail = exit.reason.to_string();
         let secret = desired.spec.secrets.iter().find(|secret| detail.contains(secret.as_str()));
         match secret {
@@ -128,8 +131,11 @@ impl Node {
         };
 
         // `other` names either a single instance, or a specification with replicas.
-        let needs_person = is_at_rest(other, inputs)
-            || self.spec(other)?.instances().all(|instance| is_at_rest(&instance, inputs));
+        let needs_person = is_stopped_or_finished(other, inputs)
+            || self
+                .spec(other)?
+                .instances()
+                .all(|instance| is_stopped_or_finished(&instance, inputs));
         if !needs_person {
             return None;
         }
@@ -141,8 +147,8 @@ impl Node {
         Some(problem.remedy(Remedy::resume_agent(other)))
     }
 
-    /// Returns the remedy for a live member that takes no agents, as after an interrupted
-    /// retirement.
+    /// Suggests letting a cordoned member accept agents again, if one is online. A cordon is easily
+    /// left behind, for example by an interrupted retirement.
     fn uncordon_remedy(&self) -> Option<Remedy> {
         let node = self
             .nodes()
@@ -158,7 +164,7 @@ fn placement_problem(name: &Name, text: String) -> ProblemView {
 }
 
 /// Returns `true` if an instance was stopped or has finished.
-fn is_at_rest(instance: &Name, inputs: DecisionInputs<'_>) -> bool {
+fn is_stopped_or_finished(instance: &Name, inputs: DecisionInputs<'_>) -> bool {
     let is_stopped = inputs.desired_state(instance).is_some_and(|desired| !desired.intent.run);
     is_stopped
         || inputs.holder(instance).is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
@@ -181,7 +187,7 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
 }
 
 /// Adds the move to another node as a remedy, because the cause of crashes may lie with `host`.
-fn offer_move(
+fn with_move_remedy(
     problem: ProblemView,
     desired: &DesiredState<'_>,
     host: NodeId,
@@ -191,7 +197,7 @@ fn offer_move(
         return problem;
     }
 
-    // A fixed computer is preferred to a portable one.
+    // Prefer a computer that stays at home to a laptop; `false` sorts first.
     let ratings = inputs.rate_nodes(desired);
     let target = ratings
         .iter()

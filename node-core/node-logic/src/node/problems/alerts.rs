@@ -24,20 +24,25 @@ use crate::{
     supervision::placement,
 };
 
-/// Longest wait for the outcome of a failover, so that one message can state it. An agent with data
-/// moves after 30 s by default.
+/// Longest time for which the alert about a lost member waits for its agents to fail over, so that
+/// a single message can also say where they went. An agent with data moves after 30 s by default.
 const FAILOVER_TIME: Duration = Duration::from_secs(50);
-/// Time in which a started node finds its faults again; its slowest checks run once a minute.
+/// Time that a node needs after its start to detect all problems. The slowest checks run once a
+/// minute.
 pub(super) const DETECTION_TIME: Duration = Duration::from_secs(90);
-/// Maximum length of a sentence in an alert, in characters; two fit into a message of ntfy.
+/// Maximum length of an alert's text and of its detail, in characters. Together they fit into one
+/// message of the push service ntfy.
 const MAX_TEXT_CHARS: usize = 500;
 
 impl Node {
-    /// Handles the measurements of a second, and reconciles the alerts with the list of problems.
+    /// Stores the exceeded thresholds, which are reported once a second. Then raises and ends
+    /// alerts so that they match the list of problems.
     pub(in crate::node) fn on_measured(&mut self, now: Now, breaches: Vec<Breach>) {
         self.breaches = breaches;
 
         if !self.can_judge() {
+            // Start all observations afresh once this node can judge again. Until then it sends no
+            // notifications, so it keeps no failed deliveries either.
             self.problem_watch = ProblemWatch::default();
             self.deliveries.retain(&[]);
             return;
@@ -58,15 +63,16 @@ impl Node {
         let open = open_by_key(&problems);
 
         // A problem that has left the list counts as ended only if there is evidence of its end.
-        let absent = self.alerts_without_problem(&open);
+        let vanished = self.alerts_without_problem(&open);
         let mut endings = BTreeMap::new();
-        for key in absent.keys() {
+        for key in vanished.keys() {
             if let Some(text) = self.ending(key, &problems) {
                 endings.insert(key, text);
             }
         }
 
-        // The delay of a consequence starts when its cause is gone.
+        // A problem that merely follows from a lost member is covered by that member's alert. It is
+        // left out here, so that its own delay starts only if it outlasts its cause.
         let causes: Vec<&ProblemKey> = open
             .iter()
             .filter(|(_, problem)| !self.is_consequence(problem))
@@ -77,8 +83,8 @@ impl Node {
         for (key, problem) in &open {
             self.on_open_problem(key, problem, &problems);
         }
-        for (key, alert) in &absent {
-            self.on_absent_problem(key, alert, endings.remove(key));
+        for (key, alert) in &vanished {
+            self.on_vanished_problem(key, alert, endings.remove(key));
         }
         self.delete_spent_dismissals(&problems);
     }
@@ -89,12 +95,15 @@ impl Node {
         open: &BTreeMap<ProblemKey, &ProblemView>,
     ) -> BTreeMap<ProblemKey, Alert> {
         alerts(&self.gossip)
-            .filter(|(key, alert)| alert.is_active() && !open.contains_key(key) && self.owns(alert))
+            .filter(|(key, alert)| {
+                alert.is_active() && !open.contains_key(key) && self.may_end_alert(alert)
+            })
             .map(|(key, alert)| (key, alert.clone()))
             .collect()
     }
 
-    /// Returns `false` while this node would blame the members for its own absence.
+    /// Returns `false` while this node's view of the cluster is unreliable: it has not caught up
+    /// yet, or it is the one that is disconnected. It would then wrongly report the others as lost.
     pub(super) fn can_judge(&self) -> bool {
         if !self.supervision.is_settled() {
             return false;
@@ -105,16 +114,17 @@ impl Node {
             return true;
         }
 
-        let is_outside = self.is_away()
+        // Away from home, without its router, or a laptop that has lost all members at once.
+        let is_disconnected = self.is_away()
             || self.membership.has_lost_witness(self.now)
             || (self.is_portable() && self.local_view().is_isolated());
-        !is_outside
+        !is_disconnected
     }
 
     /// Returns `true` if this node is the steward of alerts and notifications.
     ///
-    /// Operators come first, because they can read the credentials. Among them, the computers that
-    /// stay at home are preferred.
+    /// Operators come first, because they can read the credentials for sending notifications. Next,
+    /// computers that stay at home are preferred. Ties are broken by a hash, so all nodes agree.
     pub(super) fn is_alert_steward(&self) -> bool {
         let mut by_rank: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
         for (node, role) in self.roster.iter() {
@@ -137,8 +147,8 @@ impl Node {
     ) {
         for (key, alert) in alerts(&self.gossip) {
             let Some(reporter) = alert.reporter.filter(|node| *node != self.me) else { continue };
-            // A member that is present is no longer cut off.
-            if !self.is_upheld(alert) || alert.kind == ProblemKind::CutOff {
+            // If this node can reach the reporter, its report of being cut off is outdated.
+            if !self.is_still_reported(alert) || alert.kind == ProblemKind::CutOff {
                 continue;
             }
 
@@ -187,7 +197,8 @@ impl Node {
     fn on_open_problem(&mut self, key: &ProblemKey, problem: &ProblemView, all: &[ProblemView]) {
         let may_write =
             self.roster.role(self.me) >= Some(Role::Worker) || key.subject.node() == Some(self.me);
-        let is_in_charge = may_write && (self.is_alert_steward() || self.is_local(key, problem));
+        let is_in_charge =
+            may_write && (self.is_alert_steward() || self.is_seen_only_here(key, problem));
 
         let Some(stored) = key.active_alert(&self.gossip) else {
             if is_in_charge
@@ -199,7 +210,8 @@ impl Node {
             return;
         };
 
-        // The next update can fail before the alert of the last one has ended.
+        // A second update can fail while the alert about the first is still active. That is a new
+        // episode, so that people are notified again.
         let is_next_failure =
             problem.kind == ProblemKind::UpdateFailed && problem.since > stored.since;
         if is_in_charge && is_next_failure && !self.is_dismissed(problem) {
@@ -207,10 +219,10 @@ impl Node {
             return;
         }
 
-        // The reporter refreshes its own alert. The node in charge adopts an alert that no present
-        // member upholds.
+        // A reporter keeps its own alert up to date. If the alert is pending or its reporter is
+        // offline, the node in charge writes it again, because the problem is evidently still open.
         let is_own_report = stored.reporter == Some(self.me);
-        if is_own_report || (is_in_charge && !self.is_upheld(stored)) {
+        if is_own_report || (is_in_charge && !self.is_still_reported(stored)) {
             let alert =
                 Alert { raised: stored.raised, ..self.alert_for(key, problem, stored.episode) };
             self.write_alert(key, alert);
@@ -219,7 +231,7 @@ impl Node {
 
     /// Ends the alert of a problem that has left the list, or keeps it pending while the end is
     /// uncertain.
-    fn on_absent_problem(&mut self, key: &ProblemKey, alert: &Alert, ending: Option<String>) {
+    fn on_vanished_problem(&mut self, key: &ProblemKey, alert: &Alert, ending: Option<String>) {
         let text = match ending {
             Some(text) if self.is_end_certain(key, alert) => text,
             _ => {
@@ -238,7 +250,7 @@ impl Node {
         self.write_alert(key, Alert { state, ..alert.clone() });
     }
 
-    /// Returns the time for which a problem has to last; `None` if its rule is switched off.
+    /// Returns how long a problem must last before it raises an alert; `None` if its rule is off.
     fn alert_delay(
         &self,
         key: &ProblemKey,
@@ -256,7 +268,8 @@ impl Node {
             return if is_enabled { Some(self.settings.alert_after) } else { None };
         }
 
-        // A breach has lasted already, and an auction may close within the delay.
+        // Two kinds need no delay. A threshold is reported only after it has been exceeded for a
+        // while, and the auction for a contested reservation could close during the delay.
         let is_due =
             matches!(problem.kind, ProblemKind::Threshold | ProblemKind::ReservationContested);
         Some(if is_due { Duration::ZERO } else { self.settings.alert_after })
@@ -274,7 +287,8 @@ impl Node {
             None => DETECTION_TIME,
         };
 
-        // The end of a breach has lasted already when the measurements report it.
+        // The measurements clear a threshold only after the value has been normal for a while, so
+        // there is no need to wait a second time.
         let is_breach = alert.kind == ProblemKind::Threshold && !key.rule.is_agent_outage();
         let has_lasted = is_breach
             || self.problem_watch.is_ended_for(key, self.settings.alert_clear_after, self.now.at);
@@ -282,7 +296,7 @@ impl Node {
     }
 
     /// Returns `true` if this node decides about the end of an alert.
-    fn owns(&self, alert: &Alert) -> bool {
+    fn may_end_alert(&self, alert: &Alert) -> bool {
         match alert.reporter {
             Some(reporter) if self.roster.role(reporter).is_some() => reporter == self.me,
             // The steward also inherits the alerts of a reporter that is no longer a member.
@@ -290,20 +304,20 @@ impl Node {
         }
     }
 
-    /// Returns `true` if a present member states that the problem of an alert is open.
-    fn is_upheld(&self, alert: &Alert) -> bool {
+    /// Returns `true` if an alert is open, and its reporter, if it has one, is still online.
+    fn is_still_reported(&self, alert: &Alert) -> bool {
         alert.state == AlertState::Open
             && alert.reporter.is_none_or(|node| self.membership.is_present(node))
     }
 
-    /// Returns `true` if other nodes cannot derive a problem.
-    fn is_local(&self, key: &ProblemKey, problem: &ProblemView) -> bool {
+    /// Returns `true` if only this node can see a problem, and therefore has to report it.
+    fn is_seen_only_here(&self, key: &ProblemKey, problem: &ProblemView) -> bool {
         matches!(problem.kind, ProblemKind::Threshold | ProblemKind::CutOff)
             || self.local_problems().iter().any(|local| local.key().as_ref() == Some(key))
     }
 
     fn alert_for(&self, key: &ProblemKey, problem: &ProblemView, episode: u64) -> Alert {
-        let reporter = if self.is_local(key, problem) { Some(self.me) } else { None };
+        let reporter = if self.is_seen_only_here(key, problem) { Some(self.me) } else { None };
         let problem = self.for_other_screens(problem);
 
         Alert {
@@ -319,8 +333,8 @@ impl Node {
         }
     }
 
-    /// Words a problem for readers elsewhere. The problems that this node has while it reaches no
-    /// other node get its name, in place of "this computer".
+    /// Rewords a problem for people who read it on another device, where "this computer" would be
+    /// misleading and is replaced by this node's name.
     pub(super) fn for_other_screens(&self, problem: &ProblemView) -> ProblemView {
         if matches!(problem.kind, ProblemKind::CutOff | ProblemKind::NoQuorum) {
             return problem.clone().on_computer(&self.profile.name);

@@ -2,8 +2,10 @@
 //!
 //! The data folder of an agent is copied to other members as snapshots. Its *holder* is the node
 //! that used it last, and a *conflict* is a snapshot with changes that the running agent lacks.
-//! This module words the state of the data for people: as problems, and as *stakes*, which warn of
-//! what a move, a removal or a stop would put at risk.
+//! The *lineage* is the history of all these snapshots, and its *head* is the newest one.
+//!
+//! This module describes the state of the data to people. It lists problems, and it lists *stakes*:
+//! warnings about the data that a move, a removal or a stop would put at risk.
 
 use covey_types::{
     agent::{Confirmation, DataSetId, HolderState, replica::base_of},
@@ -36,7 +38,7 @@ impl Node {
     ) -> Vec<ProblemView> {
         let mut problems = Vec::new();
 
-        // A computer that is away cannot tell whether its agents run on the nodes at home.
+        // A laptop that is away from home cannot tell whether the agent runs at home.
         let wait = if self.is_away() { None } else { status.wait.as_ref() };
         if let Some(wait) = wait {
             problems.push(self.waiting_problem(name, wait, nodes));
@@ -54,13 +56,13 @@ impl Node {
         match &status.risk {
             // A missing second copy is not reported separately while the agent waits for its data.
             Some(DataRisk::NoSecondCopy { .. }) if wait.is_some() => {}
-            // The shell reports all damaged snapshots of this node, including older ones.
+            // `covey-node` already reports all damaged snapshots on this node, even older ones.
             Some(DataRisk::Damaged { node }) if *node == self.me => {}
             Some(risk) => problems.push(risk_problem(name, risk, status.confirmation, nodes)),
             None => {}
         }
 
-        // These two are of the same kind, so only one is listed: a problem rather than a notice.
+        // Both have the kind `DataConflict`, so only one is listed. A real problem beats a notice.
         let conflict = conflict_problem(name, &status.conflicts, nodes);
         let unused = self.unused_data_problem(name, &status);
         problems.extend(conflict.into_iter().chain(unused).min_by_key(ProblemView::is_notice));
@@ -74,19 +76,20 @@ impl Node {
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
 
         // The remedy names the node on which the agent would continue without the holder.
+        let as_steward = false;
         let choice =
-            desired_state(&self.gossip, name).map(|desired| inputs.choose(&desired, false));
+            desired_state(&self.gossip, name).map(|desired| inputs.choose(&desired, as_steward));
         let target = match choice {
             Some(TargetChoice::Node(node)) if node != wait.holder => Some(name_of(node, nodes)),
             _ => None,
         };
 
         let holder = name_of(wait.holder, nodes);
-        let offer_time = wait.offer.as_ref().map(|offer| offer.taken);
+        let fallback_snapshot_time = wait.offer.as_ref().map(|snapshot| snapshot.taken);
         let remedy = if wait.needs_holder {
             Remedy::view_node(wait.holder, &holder)
         } else {
-            Remedy::accept_loss(name, &holder, target.as_deref(), offer_time)
+            Remedy::accept_loss(name, &holder, target.as_deref(), fallback_snapshot_time)
         };
 
         let text = format!("{name} waits for {holder}, which may have its newest data");
@@ -97,7 +100,8 @@ impl Node {
     }
 
     /// Returns the problem of data that no agent uses, although no person has removed its agent.
-    /// Concurrent edits, a join and the revocation of an owner leave such data.
+    /// This can happen when two nodes edit an agent concurrently, when a node joins another
+    /// cluster, or when the agent's owner is removed from the cluster.
     fn unused_data_problem(&self, name: &Name, status: &DataStatus) -> Option<ProblemView> {
         let unused = status.earlier.iter().map(|stored| &stored.snapshot).find(|tip| {
             let removal = self.gossip.shared().get(&SharedKey::RemovedData(tip.version.set));
@@ -203,8 +207,8 @@ impl Node {
     fn stakes_of_leaving(&self, nodes: &[NodeView]) -> Vec<DataAtStake> {
         let mut stakes = self.data_lost_with(self.me, nodes);
 
-        // The agents of this node's user run other risks, because the new cluster gets a copy of
-        // them, with the data that this node has.
+        // This node takes its own user's agents along, together with the data that it has of them.
+        // That data is not lost, so these agents get different warnings.
         stakes.retain(|stake| self.agent_owner(&stake.agent) != Some(self.me));
         for agent in self.specs().flat_map(|spec| spec.instances()) {
             if self.agent_owner(&agent) == Some(self.me) {
@@ -222,13 +226,13 @@ impl Node {
             return Vec::new();
         }
 
-        // A replication in progress completes before the node stops.
+        // A stopping node waits for copies in progress, so only lasting risks count.
         let mut stakes = self.data_lost_with(self.me, nodes);
         stakes.retain(|stake| stake.is_lasting);
 
         for name in self.data_names() {
             if stakes.iter().all(|stake| stake.agent != name) {
-                stakes.extend(self.refused_copy(name, nodes));
+                stakes.extend(self.stake_of_refused_copy(name, nodes));
             }
         }
 
@@ -236,7 +240,8 @@ impl Node {
         stakes
     }
 
-    /// Returns the harm to an agent that both clusters have once this node has left.
+    /// Returns the warning for an agent that this node takes along when it leaves. The old cluster
+    /// keeps the agent too.
     fn stake_of_copied_agent(&self, agent: Name) -> Option<DataAtStake> {
         let desired = desired_state(&self.gossip, &agent)?;
 
@@ -253,12 +258,12 @@ impl Node {
         }
 
         let lineage = Lineage::of(&agent, self.local_view());
-        let is_open_elsewhere = lineage
+        let is_in_use_elsewhere = lineage
             .holder()
             .is_some_and(|holder| holder.node != self.me && holder.state == HolderState::Open);
         let lacks_head =
             lineage.head().is_some_and(|head| !lineage.sources(&head.version).contains(&self.me));
-        if !is_open_elsewhere && !lacks_head {
+        if !is_in_use_elsewhere && !lacks_head {
             return None;
         }
 
@@ -269,9 +274,10 @@ impl Node {
         Some(DataAtStake { agent, text, is_lasting: false })
     }
 
-    /// Returns the data of an agent on this node if a member has refused its newest snapshot, and
-    /// none is fetching it. A takeover could use an earlier copy, but a hand-over cannot.
-    fn refused_copy(&self, agent: Name, nodes: &[NodeView]) -> Option<DataAtStake> {
+    /// Warns if only this node has an agent's newest snapshot, because a member refused to store it
+    /// and no other is fetching it. An older copy elsewhere would do for a takeover after a crash,
+    /// but a planned hand-over needs the newest one.
+    fn stake_of_refused_copy(&self, agent: Name, nodes: &[NodeView]) -> Option<DataAtStake> {
         let lineage = Lineage::of(&agent, self.local_view());
         let (node, reason) = lineage
             .present()
@@ -304,8 +310,10 @@ impl Node {
     ) -> Option<DataAtStake> {
         let computer = name_of(node, nodes);
         let only_copy_text = format!("The newest data of {agent} is only on {computer}");
+
+        // A copy that is in progress may remove a temporary risk, but not a lasting one.
         let lasting = |text| DataAtStake { agent: agent.clone(), text, is_lasting: true };
-        let passing = |text| DataAtStake { agent: agent.clone(), text, is_lasting: false };
+        let temporary = |text| DataAtStake { agent: agent.clone(), text, is_lasting: false };
 
         // While snapshots fail, no copy elsewhere has the latest changes.
         if let Some(DataRisk::SnapshotsFail { node: failing_node, reason }) = &status.risk
@@ -316,14 +324,16 @@ impl Node {
 
         // Even if the newest data is safe, the node may have the only copy of a conflict.
         if !DataService::is_only_on(agent, node, self.local_view()) {
-            let has_only_copy =
-                status.conflicts.iter().any(|side| !side.is_minor && side.nodes == [node]);
+            let has_only_copy = status
+                .conflicts
+                .iter()
+                .any(|conflict| !conflict.is_minor && conflict.nodes == [node]);
             if !has_only_copy {
                 return None;
             }
 
             let text = format!("A conflicting version of {agent} is only on {computer}");
-            return Some(passing(text));
+            return Some(temporary(text));
         }
 
         if !self.membership.is_present(node) {
@@ -339,7 +349,7 @@ impl Node {
             Some(DataRisk::Damaged { .. }) => {
                 lasting(format!("{only_copy_text}; a snapshot is damaged"))
             }
-            _ => passing(only_copy_text),
+            _ => temporary(only_copy_text),
         })
     }
 }
@@ -374,13 +384,14 @@ fn risk_problem(
                     "Windows takes a snapshot only when the agent stops, restarts or moves.";
                 problem.detail(detail).remedy(Remedy::view_snapshots(name))
             } else if nodes.len() == 1 {
-                let detail = "A second computer would keep a copy.";
+                let detail = "Add a second computer, and Covey keeps a copy there.";
                 problem.quiet().detail(detail).remedy(Remedy::connect_computer())
             } else if let Some((refusing_node, reason)) = refusal {
                 let detail = format!("{} refuses a copy: {reason}", name_of(*refusing_node, nodes));
                 problem.detail(detail).remedy(Remedy::view_snapshots(name))
             } else {
-                let detail = "No other computer has a current snapshot. Start one that may run it.";
+                let detail = "No other computer has a current snapshot. Turn on a computer that \
+                    is allowed to run this agent.";
                 problem.detail(detail).remedy(Remedy::view_placement(name))
             }
         }
@@ -403,7 +414,8 @@ fn risk_problem(
     }
 }
 
-/// Returns the notice about an agent that runs although its standby may have later data.
+/// Returns the notice about an agent that runs although the computer with its second copy is
+/// offline and may have newer data.
 fn unconfirmed_problem(
     name: &Name,
     status: &DataStatus,
@@ -429,9 +441,9 @@ fn conflict_problem(
     conflicts: &[DataConflict],
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
-    let worst = conflicts.iter().max_by_key(|side| {
-        let is_serious = !side.is_minor && !side.is_undone;
-        (is_serious, side.snapshot.taken)
+    let worst = conflicts.iter().max_by_key(|conflict| {
+        let is_serious = !conflict.is_minor && !conflict.is_undone;
+        (is_serious, conflict.snapshot.taken)
     })?;
     let node = name_of(worst.snapshot.node, nodes);
 

@@ -1,8 +1,8 @@
 //! Dismissal of problems by users.
 //!
 //! A dismissed problem stays in the list as a notice, and sends no notifications. The dismissal is
-//! a shared value, so it applies on every node. It holds either for always, or only for the present
-//! *episode* of the problem, which ends with its alert.
+//! a shared value, so it applies on every node. It holds either forever, or only for the current
+//! *episode*: this one occurrence of the problem, which is over when its alert ends.
 
 use std::sync::Arc;
 
@@ -43,7 +43,8 @@ impl Node {
                 } else if let Some(alert) = key.active_alert(&self.gossip) {
                     Some(alert.episode)
                 } else {
-                    // The dismissal ends with the alert, so a new problem gets its alert early.
+                    // A dismissal lasts as long as the alert. This problem is too new to have an
+                    // alert, so raise it now.
                     Some(self.raise_alert(key, worst))
                 };
 
@@ -76,6 +77,7 @@ impl Node {
             Some(Dismissal::Always { only_notices }) => !only_notices || problem.is_notice(),
             Some(Dismissal::Once { episode, fingerprints, .. }) => {
                 let active = key.active_alert(&self.gossip).map(|alert| alert.episode);
+                // A dismissed notice has no episode, because notices raise no alerts.
                 let is_same_episode = episode.is_none() || *episode == active;
                 is_same_episode && fingerprints.contains(&problem.fingerprint())
             }
@@ -97,10 +99,10 @@ impl Node {
 
             // Absence from the list is not enough: this node may just be unable to see the problem.
             let is_listed = problems.iter().any(|problem| problem.key().as_ref() == Some(&key));
-            let is_spent = !is_listed
+            let is_obsolete = !is_listed
                 && self.problem_watch.would_see(&key, DETECTION_TIME, self.now.at)
                 && self.ending(&key, problems).is_some();
-            if is_spent {
+            if is_obsolete {
                 self.out.write_shared(
                     SharedKey::Dismissal(key.rule, key.subject),
                     SharedValue::Deleted,

@@ -33,7 +33,7 @@ impl Node {
         }
     }
 
-    /// Words the end of a problem that is not open; `None` while this node cannot tell.
+    /// Returns a sentence that says how a problem has ended; `None` while this node cannot tell.
     pub(super) fn ending(&self, key: &ProblemKey, problems: &[ProblemView]) -> Option<String> {
         let name = self.subject_name(&key.subject);
         let text = match &key.subject {
@@ -65,7 +65,7 @@ impl Node {
             return Some(format!("{name} is no longer in the cluster"));
         }
         if rule == AlertRule::Problem(ProblemKind::ReservationContested) {
-            return Some(format!("No auction waits for a bid of {name} any more"));
+            return Some(format!("No auction is waiting for a bid from {name} any more"));
         }
 
         // Nothing is known about the problems of a member that does not answer.
@@ -79,19 +79,19 @@ impl Node {
         if rule == AlertRule::Problem(ProblemKind::CutOff) && self.present() > 1 {
             return Some(format!("{name} is connected again"));
         }
-        Some(self.plain_ending(rule, name))
+        Some(self.generic_ending(rule, name))
     }
 
     fn agent_ending(&self, key: &ProblemKey, name: &Name) -> Option<String> {
-        let plain = self.plain_ending(key.rule, name.as_str());
+        let generic = self.generic_ending(key.rule, name.as_str());
         let Some(agent) = self.agent(name) else {
             // A specification with replicas has no agent under its own name.
             let is_removed = self.spec(name).is_none();
-            return Some(if is_removed { format!("{name} was removed") } else { plain });
+            return Some(if is_removed { format!("{name} was removed") } else { generic });
         };
 
-        // An outage or a breach also disappears when the agent stops, so its end depends on the
-        // agent's health.
+        // An outage or an exceeded threshold also disappears when the agent is merely stopped. For
+        // these rules, only the agent's health tells whether it has really recovered.
         let needs_health = key.rule.is_agent_outage() || !matches!(key.rule, AlertRule::Problem(_));
 
         match agent.health {
@@ -102,10 +102,12 @@ impl Node {
             AgentHealth::Healthy if key.rule.is_agent_outage() => {
                 Some(format!("{name} is healthy again"))
             }
+            // After an outage, a high error rate or a long queue is hidden from the list for a
+            // while, although it is still there.
             AgentHealth::Healthy if is_symptom(key.rule) && self.is_breached(key) => None,
             AgentHealth::Unhealthy if needs_health => None,
             AgentHealth::Waiting | AgentHealth::Starting => None,
-            AgentHealth::Stopped | AgentHealth::Healthy | AgentHealth::Unhealthy => Some(plain),
+            AgentHealth::Stopped | AgentHealth::Healthy | AgentHealth::Unhealthy => Some(generic),
         }
     }
 
@@ -129,12 +131,12 @@ impl Node {
                 }
                 Some("Notifications are no longer held up".to_owned())
             }
-            _ => Some(self.plain_ending(rule, "the cluster")),
+            _ => Some(self.generic_ending(rule, "the cluster")),
         }
     }
 
-    /// Words an end of which nothing more is known.
-    fn plain_ending(&self, rule: AlertRule, name: &str) -> String {
+    /// Returns a generic sentence for a problem that has ended for no known reason.
+    fn generic_ending(&self, rule: AlertRule, name: &str) -> String {
         let is_off = AlertThresholds::of(rule, &self.settings).is_none();
         let measure = match rule {
             AlertRule::Problem(kind) => return kind_ending(kind, name),
@@ -155,7 +157,7 @@ impl Node {
     }
 }
 
-/// Names the fault that has left the list, without a claim that it was repaired.
+/// Says that a fault is no longer reported, without claiming that it was repaired.
 fn kind_ending(kind: ProblemKind, name: &str) -> String {
     let fault = match kind {
         ProblemKind::DuplicateIdentity => "a second computer with the same identity",
@@ -172,7 +174,7 @@ fn kind_ending(kind: ProblemKind, name: &str) -> String {
         ProblemKind::AgentFailed | ProblemKind::AgentRestarting | ProblemKind::AgentUnhealthy => {
             "failures"
         }
-        ProblemKind::AgentUnplaced => "the lack of a computer",
+        ProblemKind::AgentUnplaced => "a missing computer",
         ProblemKind::ScheduleFailed => "a failed run",
         ProblemKind::ScheduleHung => "a run that doesn't end",
         ProblemKind::ScheduleMissed => "a missed run",
@@ -192,13 +194,13 @@ fn kind_ending(kind: ProblemKind, name: &str) -> String {
         ProblemKind::UpdateFailed => "a failed update",
         ProblemKind::TlsKeyExposed => "an exposed certificate key",
         ProblemKind::HttpsFailing => "failing HTTPS",
-        ProblemKind::NoFailover => "the lack of a second computer",
+        ProblemKind::NoFailover => "a missing second computer",
         ProblemKind::ModelCopyFailed => "a failed copy of a model",
         ProblemKind::ModelsNotSaved => "unsaved models",
         ProblemKind::DataUnconfirmed => "unconfirmed data",
         ProblemKind::OperationFailed => "an unfinished data operation",
         ProblemKind::NoSnapshots => "data without snapshots",
-        ProblemKind::EngineSilent => "a silent container engine",
+        ProblemKind::EngineSilent => "an unresponsive container engine",
         ProblemKind::AgentDiskFull => "a lack of disk space",
         ProblemKind::ForeignContainer => "a container that it didn't start",
         ProblemKind::OriginalsOutdated => "outdated original folders",

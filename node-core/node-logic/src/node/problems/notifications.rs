@@ -1,9 +1,9 @@
-//! Notifications as the difference between the present state and the receipts of a receiver.
+//! Notifications about problems and questions, for *receivers* such as a webhook.
 //!
-//! There is no queue of messages. A *receipt* is a shared value that records the latest message
-//! about a problem that a receiver has accepted. The shell asks for the messages that are due,
-//! delivers them, and reports the outcome. Only one member, the steward of alerts, sends; if it is
-//! lost, the next steward continues from the receipts.
+//! There is no queue of messages. Instead, a shared value called a *receipt* records what a
+//! receiver was last told about a problem, and a message is due if the problem's alert has changed
+//! since. `covey-node` asks for the due messages, delivers them, and reports the outcome. Only one
+//! member, the *steward* of alerts, sends; if it is lost, the next one continues from the receipts.
 
 use std::{cell::LazyCell, sync::Arc};
 
@@ -56,7 +56,8 @@ impl Node {
                 let Some(failure) = failure else { continue };
                 NotificationContent::Missed { since: failure.since }
             } else {
-                // Messages take turns, so that one that the receiver refuses holds up no other.
+                // Try a different message after each failure. Otherwise, one message that the
+                // receiver always rejects would block all the others.
                 let attempts = failure.map_or(0, |failure| failure.attempts);
                 let Ok(turn) = usize::try_from(attempts) else { continue };
                 due.swap_remove(turn % due.len())
@@ -114,7 +115,8 @@ impl Node {
         Some(problem.detail(detail).since(first.since).remedy(Remedy::check_notifications()))
     }
 
-    /// Words the state of an alert; `None` if the list of problems does not confirm that state.
+    /// Builds the message for an alert; `None` if the current list of problems contradicts the
+    /// alert.
     fn content_for(
         &self,
         target: &AlertTarget,
@@ -134,9 +136,10 @@ impl Node {
             }
             let current = self.ending(&key, problems)?;
 
-            // The thresholds of a computer are its own settings, so its own wording is kept.
-            let is_of_reporter = alert.reporter.is_some() && key.subject.node().is_some();
-            let text = if is_of_reporter { text.clone() } else { current };
+            // A computer may have its own thresholds, which this node does not know. So if it
+            // reported the problem itself, its description of the end is used.
+            let is_self_reported = alert.reporter.is_some() && key.subject.node().is_some();
+            let text = if is_self_reported { text.clone() } else { current };
             return Some(NotificationContent::Ending {
                 key,
                 episode,
@@ -145,8 +148,8 @@ impl Node {
             });
         }
 
-        // The message that notifications fail goes only to working receivers, and only while others
-        // still fail. Otherwise its arrival would disprove it.
+        // "Notifications are failing" goes only to receivers that work, and only while another one
+        // still fails. If it reached the failing receiver, it would be untrue by then.
         if alert.kind == ProblemKind::NotificationsFailing
             && (self.deliveries.failure(target).is_some() || self.delivery_problem().is_none())
         {
@@ -173,8 +176,8 @@ impl Node {
                 _ => false,
             });
 
-        // Each message carries the receipts to store after its delivery. The receipts of closed
-        // questions drop out this way.
+        // Each message carries the full list of receipts to store once it is delivered. The list is
+        // built from the open questions only, so it does not grow forever.
         let mut messages = Vec::new();
         for question in unsent {
             let receipts = sent.iter().copied().chain([question]).collect();

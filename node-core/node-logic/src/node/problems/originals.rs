@@ -1,4 +1,4 @@
-//! Problems of the original folders of a stack that has continued without them.
+//! Problems that arise when a stack has moved away from its original folders.
 //!
 //! A stack starts with folders on its *home* computer, the *originals*. When it runs elsewhere, it
 //! works on a copy, so the originals fall behind. If a person edits them meanwhile, the edits are
@@ -21,8 +21,8 @@ impl Node {
         let lineage = Lineage::of(name, self.local_view());
         let computer = supervision::name_of(&self.gossip, home).unwrap_or("its first computer");
 
-        if let Some(side) = lineage.undecided_originals() {
-            return Some(edited_problem(name, side, computer));
+        if let Some(conflict) = lineage.undecided_originals() {
+            return Some(edited_problem(name, conflict, computer));
         }
         if !lineage.are_originals_outdated() {
             return None;
@@ -32,12 +32,12 @@ impl Node {
         let notice =
             ProblemView::new(ProblemKind::OriginalsOutdated, Subject::Agent(name.clone()), text);
         let holder = lineage.holder()?.node;
-        let place = format!("The current data is on {}.", name_of(holder, nodes));
+        let location = format!("The current data is on {}.", name_of(holder, nodes));
 
         let is_home_gone = nodes.iter().all(|member| member.id != home);
         if is_home_gone {
             let detail = format!(
-                "{place} The computer with the folders is not in this cluster. On the computer \
+                "{location} The computer with the folders is not in this cluster. On the computer \
                  that replaces it, open the stack's Compose tab, or run `covey stack home {name}`."
             );
             return Some(notice.detail(detail).remedy(Remedy::view_snapshots(name)));
@@ -49,7 +49,7 @@ impl Node {
         }
 
         let detail = format!(
-            "{place} Covey updates the folders when {name} runs on {computer} again. Until \
+            "{location} Covey updates the folders when {name} runs on {computer} again. Until \
              then, don't run `docker compose up` there."
         );
         let remedy = if self.membership.is_present(home) {
@@ -61,7 +61,7 @@ impl Node {
         Some(notice.detail(detail).remedy(remedy))
     }
 
-    /// Returns the harm of removing a stack whose original folders could still be updated.
+    /// Warns that removing a stack now would leave its original folders outdated for good.
     pub(super) fn outdated_originals(
         &self,
         name: &Name,
@@ -82,12 +82,14 @@ impl Node {
     }
 }
 
-/// Returns the problem of edited original folders; `side` is the snapshot that holds the edits.
-fn edited_problem(name: &Name, side: &DataSnapshot, computer: &str) -> ProblemView {
-    let text = format!("The original folders of {name} on {computer} have changes that it lacks");
+/// Returns the problem of edited original folders; `conflict` is the snapshot that holds the edits.
+fn edited_problem(name: &Name, conflict: &DataSnapshot, computer: &str) -> ProblemView {
+    let text = format!(
+        "The original folders of {name} on {computer} have changes that the stack doesn't have"
+    );
     let mut problem =
         ProblemView::new(ProblemKind::OriginalsEdited, Subject::Agent(name.clone()), text);
-    if side.precedence.edits.is_some() {
+    if conflict.precedence.edits.is_some() {
         problem = problem.remedy(Remedy::send_edits(name));
     }
 
@@ -95,6 +97,6 @@ fn edited_problem(name: &Name, side: &DataSnapshot, computer: &str) -> ProblemVi
         "Covey has saved them as a conflict. {name} won't return to {computer} until you use or \
          discard them."
     );
-    let discard = Remedy::discard_edits(name, side.id(), computer);
+    let discard = Remedy::discard_edits(name, conflict.id(), computer);
     problem.detail(detail).remedy(Remedy::view_conflicts(name)).remedy(discard)
 }

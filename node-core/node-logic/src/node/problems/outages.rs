@@ -1,4 +1,4 @@
-//! Consequences of the loss of a member, which its problem states in one message.
+//! Consequences of a lost member, summarized in a single problem.
 //!
 //! One lost computer can cause many problems: agents without a node, data without a second copy, a
 //! lost majority. People should get a single notification. The problem of the lost member therefore
@@ -27,23 +27,24 @@ struct Fates<'a> {
     all: Vec<Name>,
     /// Agents that run on another node already.
     moved: Vec<&'a str>,
-    /// Moved agents with a data folder.
+    /// Moved agents whose data was restored from a snapshot.
     restored: Vec<&'a str>,
     /// Nodes to which the agents have moved.
     targets: BTreeSet<NodeId>,
-    /// Agents that wait for a timer, the longest of which is `countdown`.
+    /// Agents that will be taken over when a waiting period ends.
     delayed: Vec<&'a str>,
+    /// Longest remaining wait among the `delayed` agents.
     countdown: Duration,
-    /// Agents that are between two steps of their start.
+    /// Agents that are being started on another node.
     starting: Vec<&'a str>,
-    /// Agents that need the member, or a person.
+    /// Agents that cannot run until the member returns or a person steps in.
     stranded: Vec<&'a str>,
 }
 
 impl Node {
-    /// Puts the consequences before the advice of each problem of a lost member.
+    /// Adds to the problem of each lost member what has become of its agents.
     pub(super) fn add_consequences(&self, problems: &mut [ProblemView], nodes: &[NodeView]) {
-        // Each problem is completed from the whole list, which can only be changed afterwards.
+        // Two passes are needed, because each new text reads the whole list of problems.
         let completed: Vec<Option<ProblemView>> = problems
             .iter()
             .map(|problem| self.with_consequences(problem, problems, nodes))
@@ -110,6 +111,7 @@ impl Node {
         !fates.delayed.is_empty() || !fates.starting.is_empty()
     }
 
+    /// Returns `true` if data lacks a second copy simply because no other member is online.
     fn lacks_second_computer(&self, problem: &ProblemView) -> bool {
         problem.kind == ProblemKind::DataUnprotected && self.present() == 1
     }
@@ -127,7 +129,8 @@ impl Node {
             }
         }
 
-        // A node that started after the loss has no record of the member's agents.
+        // If this node started after the loss, it never saw the member's list of agents. The
+        // problems still reveal the agents that wait for that member.
         for problem in problems {
             if problem.waits_for == Some(lost)
                 && let Some(name) = problem.subject.agent()
@@ -192,7 +195,7 @@ impl Node {
     ) -> Option<Duration> {
         let mut timers = Vec::new();
 
-        // An agent with data waits until the holder of its folder has been silent for long enough.
+        // An agent with data is taken over only once its host has been silent for long enough.
         if let Some(folder) = &desired.spec.data
             && let Some(Loss::Seen { silent_for }) = holder_loss(self.local_view(), desired, lost)
             && let Some(left) = Duration::from_secs(folder.takeover_after_s).checked_sub(silent_for)
@@ -200,7 +203,8 @@ impl Node {
             timers.push(left);
         }
 
-        for reason in inputs.waiting_reasons(desired, true) {
+        let assume_caught_up = true;
+        for reason in inputs.waiting_reasons(desired, assume_caught_up) {
             match reason {
                 HoldReason::Margin(left)
                 | HoldReason::MayReturn { left, .. }
@@ -214,7 +218,7 @@ impl Node {
 }
 
 impl Fates<'_> {
-    /// Words the fates; `lost` is the name of the member.
+    /// Describes what has become of the agents; `lost` is the name of the member.
     fn sentences(&self, lost: &str, nodes: &[NodeView]) -> Vec<String> {
         let mut sentences = Vec::new();
 
@@ -238,6 +242,7 @@ impl Fates<'_> {
 
         if !self.delayed.is_empty() {
             let names = list_or_count(&self.delayed, "agents");
+            // Round up, so that the countdown never shows 0 s.
             let seconds = self.countdown.as_secs() + 1;
             sentences.push(format!("Covey tries to move {names} in {seconds} s."));
         }

@@ -1,8 +1,9 @@
 //! Problems of the folders and engines that agents use on their computers.
 //!
-//! A *place* is somewhere an agent writes files; it is *unprotected* if no snapshot includes it. An
-//! *engine* is Docker or Podman. Each node checks its own engine and free space, and publishes what
-//! is lacking as *unmet* requirements, from which every member derives the same problems.
+//! A *place* is a storage location of an agent, such as a mounted folder or a volume. It is
+//! *unprotected* if no snapshot includes it. An *engine* is Docker or Podman. Each node checks its
+//! own engine and free space, and publishes what is lacking as *unmet* requirements, from which
+//! every member derives the same problems.
 
 use std::collections::BTreeSet;
 
@@ -34,7 +35,8 @@ impl Node {
             return spec.unprotected_places();
         }
 
-        // Files that stayed behind on another computer outlast the pattern that excluded them.
+        // Files that are excluded from snapshots stay behind ("stashed") when the agent moves. They
+        // remain unprotected there, even if the exclusion has been removed since.
         let lineage = Lineage::of(name, self.local_view());
         let mut places = BTreeSet::from_iter(spec.places_outside(lineage.head()));
         places.extend(lineage.stashed().cloned().map(UnprotectedPlace::Excluded));
@@ -53,10 +55,10 @@ impl Node {
         Some(notice.remedy(Remedy::view_agent(instance)))
     }
 
-    /// Adds one problem for each silent engine with projects, and removes the problems of agents
-    /// that the engine causes.
+    /// Adds a problem for each engine that has agents but does not answer. It replaces the problems
+    /// of those agents that are only symptoms of the engine's failure.
     pub(super) fn add_engine_problems(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
-        const EFFECTS: [ProblemKind; 2] =
+        const SYMPTOMS: [ProblemKind; 2] =
             [ProblemKind::AgentUnhealthy, ProblemKind::SnapshotFailing];
 
         for node in nodes.iter().filter(|node| self.reports_unmet(node.id)) {
@@ -67,8 +69,9 @@ impl Node {
 
             problems.retain(|problem| {
                 let Some(agent) = problem.subject.agent() else { return true };
-                let is_effect = EFFECTS.contains(&problem.kind) && names.contains(&agent.as_str());
-                !is_effect
+                let is_symptom =
+                    SYMPTOMS.contains(&problem.kind) && names.contains(&agent.as_str());
+                !is_symptom
             });
 
             let text = format!("Docker or Podman on {} does not answer", node.name);
@@ -87,7 +90,8 @@ impl Node {
     fn agents_without_engine(&self, host: NodeId) -> Vec<&str> {
         let mut names = Vec::new();
         for (name, status) in self.gossip.agents_of(host) {
-            // A start finds out by itself, and the check may be some seconds old.
+            // The engine check may be a few seconds old. A starting agent is about to find out
+            // whether the engine works, and a finished one does not need it.
             if matches!(status.phase, AgentPhase::Starting | AgentPhase::Finished) {
                 continue;
             }
@@ -130,7 +134,8 @@ impl Node {
         self.membership.is_present(node) && unmet_of(&self.gossip, node).is_some()
     }
 
-    /// Returns the files that pin agents to their nodes, for each affected agent and node.
+    /// Warns about agents that depend on files which exist only on their chosen node. `is_affected`
+    /// gets each agent and its node, and selects those that the planned operation would separate.
     pub(super) fn local_files(
         &self,
         nodes: &[NodeView],

@@ -1,9 +1,9 @@
 //! Choice of the computer for an agent that writes to files of that computer.
 //!
 //! Files outside an agent's data folder do not follow it to another computer. An agent that writes
-//! to such places, folders or volumes, is therefore pinned to one node. A stack may also have a
-//! home: the computer whose folders it mounts. The commands that start and edit agents call these
-//! functions, so that an edit does not separate an agent from its files.
+//! to such folders or volumes (*places*) is therefore pinned to one node. A stack of containers may
+//! also have a *home*: the computer whose folders it mounts. The commands that start and edit
+//! agents call these functions, so that an edit does not separate an agent from its files.
 
 use covey_types::{
     agent::{AgentSpec, ContinuityError, SpecError, UnprotectedPlace},
@@ -23,8 +23,8 @@ impl Supervision {
     ///
     /// # Errors
     ///
-    /// Returns [`CommandError::CannotPlace`] if the requested node would give the agent other files
-    /// under the same path.
+    /// Returns [`CommandError::CannotPlace`] if moving to the requested node would leave the
+    /// agent's files behind.
     pub(super) fn pin_to_files(
         &self,
         actor: NodeId,
@@ -37,17 +37,18 @@ impl Supervision {
             .needed_home(previous.map(|previous| &*previous.spec))
             .map(|(node, _)| node)
             .filter(|node| view.roster.role(*node).is_some());
-        let is_bound = !spec.pinning_places().is_empty();
+        let uses_local_files = !spec.pinning_places().is_empty();
 
         let Some(previous) = previous else {
-            let default_pin = if is_bound { Some(actor) } else { None };
+            let default_pin = if uses_local_files { Some(actor) } else { None };
             return Ok(requested.or(home).or(default_pin));
         };
 
         // For an existing agent, the home takes precedence over the request.
         let requested = home.or(requested);
 
-        // The former places count even if the new version has none, because its update may fail.
+        // Even if the new version uses no local files, the update may fail and bring the previous
+        // version back. The agent must then still be on the computer that has that version's files.
         if let Some(places) = UnprotectedPlace::list(&previous.spec.pinning_places())
             && let Some(former_pin) = previous.intent.pin
         {
@@ -65,21 +66,21 @@ impl Supervision {
             }
         }
 
-        if requested.is_some() || !is_bound {
+        if requested.is_some() || !uses_local_files {
             return Ok(requested);
         }
 
-        let holder = previous
+        let current_host = previous
             .spec
             .instances()
             .find_map(|name| self.holder(&name, view))
             .map(|(node, _)| node);
-        Ok(holder.or(previous.intent.pin).or(Some(actor)))
+        Ok(current_host.or(previous.intent.pin).or(Some(actor)))
     }
 }
 
-/// Gives `spec` the present home of the agent, if `spec` is an old version whose home computer has
-/// been replaced since.
+/// Gives `spec` the agent's current home, if `spec` names a home that has left the cluster. This
+/// happens in a rollback to a version from before the home computer was replaced.
 pub(super) fn inherit_new_home(spec: &mut AgentSpec, previous: &AgentSpec, view: LocalView<'_>) {
     if let Some(home) = home_of(previous)
         && !has_lost_home(previous, view)
@@ -89,7 +90,10 @@ pub(super) fn inherit_new_home(spec: &mut AgentSpec, previous: &AgentSpec, view:
     }
 }
 
-/// Returns a copy of `previous`. If its home is no longer a member, it gets the home of `spec`.
+/// Returns the copy of `previous` against which the edit `spec` is checked.
+///
+/// An edit may replace a home that has left the cluster. The copy then gets the new home too, so
+/// that this change is not refused.
 ///
 /// # Errors
 ///
@@ -106,14 +110,16 @@ pub(super) fn with_new_home(
         return Ok(previous);
     }
 
+    // The agent is new to this home, so all its mounts count, as at a first start.
     if let Some((_, mount)) = spec.needed_home(None) {
-        check_holder(spec, home, mount, view)?;
+        check_data_is_at_home(spec, home, mount, view)?;
     }
     previous.set_home(home);
     Ok(previous)
 }
 
-/// Refuses an edit that concerns the files of the home computer, while the data is elsewhere.
+/// Refuses an edit of the home computer's mounts while another node has the agent's data, because
+/// the files at home are out of date during that time.
 pub(super) fn check_at_home(
     spec: &AgentSpec,
     previous: &AgentSpec,
@@ -124,7 +130,7 @@ pub(super) fn check_at_home(
         return Err(ContinuityError::HomeGone { name: spec.name.clone(), mount }.into());
     }
 
-    check_holder(spec, home, mount, view)
+    check_data_is_at_home(spec, home, mount, view)
 }
 
 fn home_of(spec: &AgentSpec) -> Option<NodeId> {
@@ -137,7 +143,7 @@ fn has_lost_home(spec: &AgentSpec, view: LocalView<'_>) -> bool {
 }
 
 /// Fails if a node other than `home` used the agent's data last. `mount` is named in the error.
-fn check_holder(
+fn check_data_is_at_home(
     spec: &AgentSpec,
     home: NodeId,
     mount: String,

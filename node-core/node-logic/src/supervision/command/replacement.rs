@@ -1,8 +1,9 @@
 //! Commands that replace the specification of an existing agent.
 //!
-//! An edit takes effect in one of two ways. A guarded update tries the new version instance by
-//! instance, and falls back to an earlier version if a trial fails. Otherwise a new intent restarts
-//! all instances at once. This file chooses between the two, and refuses edits after which the
+//! An edit takes effect in one of two ways. A *guarded* update tries the new version instance by
+//! instance, and falls back to an earlier version if one of them fails. Otherwise we restart all
+//! instances at once by writing a new *intent*: the record that says whether the agent runs, and to
+//! which node it is pinned. This file chooses between the two, and refuses edits after which the
 //! agent would not find its data.
 
 use covey_types::{
@@ -55,7 +56,8 @@ impl AgentOrder {
 impl Supervision {
     /// Replaces an agent. `restart` is the intent that would restart all its instances at once.
     ///
-    /// An agent that runs keeps its intent if possible, so that only the update changes instances.
+    /// For a running agent we avoid writing that intent if we can, so that the guarded update gets
+    /// to replace the instances one by one.
     pub(super) fn replace_agent(
         &self,
         spec: AgentSpec,
@@ -77,6 +79,7 @@ impl Supervision {
         let is_dropped = |instance: &Name| spec.instances().all(|kept| kept != *instance);
 
         if keeps_instances && keeps_pin {
+            // The intent stays. Only clean up after the replicas that the edit removes.
             let mut dropped = previous.replicas_with_intent.clone();
             dropped.retain(is_dropped);
             delete_replica_intents(&dropped, out);
@@ -93,6 +96,7 @@ impl Supervision {
 
         let changes_intent = !keeps_instances || (!keeps_pin && !is_unchanged);
         if changes_intent || !is_unchanged {
+            // The nodes were assigned for the old specification or pin, so have them chosen anew.
             remove_assignments(&previous.spec, gossip, out);
             for key in [SharedKey::ProvenHost, SharedKey::StoppedServices] {
                 delete_existing(previous.spec.instances().filter(is_dropped).map(key), gossip, out);
@@ -105,6 +109,7 @@ impl Supervision {
         }
 
         if changes_intent {
+            // Removing a pin leaves the agent where it is, so that needs no restart.
             let only_unpins = keeps_instances && pin.is_none();
             let intent = if only_unpins { Intent { pin, ..previous.intent } } else { restart };
             delete_replica_intents(&previous.replicas_with_intent, out);
@@ -140,6 +145,8 @@ impl Supervision {
         let has_failed_update = update.is_some_and(|update| update.failure().is_some());
         let is_unchanged = keeps_owner && *spec == *previous.spec && !has_failed_update;
 
+        // Falling back is only useful if there is something to lose: a running agent, its data, or
+        // the last good version of an update in progress.
         let has_unfinished_update = update.is_some_and(|update| !update.is_complete());
         let is_worth_guarding = is_up || previous.spec.data.is_some() || has_unfinished_update;
         let is_guarded =
@@ -155,10 +162,14 @@ impl Supervision {
     /// `None` also for an unknown agent.
     pub(crate) fn continuity_error(spec: &AgentSpec, view: LocalView<'_>) -> Option<SpecError> {
         let previous = resolve_target(&spec.name, view.gossip).ok()?;
-        check_continuity(spec, &previous, false, view).err()
+        let restores_data = false;
+        check_continuity(spec, &previous, restores_data, view).err()
     }
 
-    /// Refuses a first data folder with which a program would start away from the files it wrote.
+    /// Checks an edit that gives a program its first data folder.
+    ///
+    /// The new folder starts with the files that the program has written so far, and those exist
+    /// only on the node where it ran. The edit is refused unless each instance can start there.
     fn check_first_folder(
         &self,
         spec: &AgentSpec,
@@ -193,7 +204,8 @@ impl Supervision {
         Ok(())
     }
 
-    /// Adds the pins of `images` to an agent of `actor`, without a new version or a restart.
+    /// Records the exact digests of `images` in the specification of an agent that `actor` owns,
+    /// without a new version or a restart.
     ///
     /// Does nothing during an update, whose instances may run other images, or before this node has
     /// synchronized, when it could overwrite a later specification.
@@ -205,16 +217,16 @@ impl Supervision {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let Some(present) = spec_of(gossip, name) else { return };
+        let Some(current) = spec_of(gossip, name) else { return };
         let is_updating = Update::of(gossip, name).is_some_and(|update| !update.is_complete());
         let is_own = owner_of(gossip, name) == Some(actor);
         if is_updating || !self.is_settled() || !is_own {
             return;
         }
 
-        let mut spec = AgentSpec::clone(present);
+        let mut spec = AgentSpec::clone(current);
         spec.runtime.fill_pins(images);
-        if spec != **present && spec.check().is_ok() {
+        if spec != **current && spec.check().is_ok() {
             versions::rewrite_latest(spec, gossip, out);
         }
     }
@@ -241,12 +253,13 @@ fn must_check_pin(
         return false;
     }
 
-    // Neither do original folders on that node to which the agent cannot return.
+    // A stack may also be unable to return to its chosen node because its folders there were
+    // changed in the meantime. That must not block the edit either.
     Lineage::of(&spec.name, view).originals_exclusion(node).is_none()
 }
 
-/// If `spec` goes back to earlier images, records in it which images of the latest version it has
-/// abandoned.
+/// If `spec` goes back to earlier images, marks the newer images as skipped, so that automatic
+/// updates don't install them again.
 pub(super) fn skip_abandoned_images(spec: &mut AgentSpec, gossip: &GossipState) {
     let versions = versions::versions_of(gossip, &spec.name);
     let images: Vec<_> = versions.iter().map(|version| version.spec.runtime.images()).collect();
@@ -263,7 +276,8 @@ pub(super) fn check_continuity(
     restores_data: bool,
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
-    // The changes of an unfinished update are undone, so the data still fits its fallback.
+    // It is always safe to go back to the version from before an update that no instance has
+    // completed. Whatever the new version did to the data will be undone.
     if let Some(update) = Update::of(view.gossip, &spec.name)
         && !update.is_complete()
         && !update.spec.instances().any(|name| update.has_passed(&name))
@@ -276,7 +290,8 @@ pub(super) fn check_continuity(
     let base = local_files::with_new_home(spec, &previous.spec, view)?;
     local_files::check_at_home(spec, &base, view)?;
 
-    // Concurrent edits can leave data under the name of an instance that no longer exists.
+    // Changing between one and several replicas renames the instances, which would strand their
+    // data. But concurrent edits may have stranded it already, and this edit may lead back to it.
     let has_stranded_data = spec.instances().next().is_some_and(|first| {
         Lineage::of(&first, view).earlier().any(|tip| tip.version.set == previous.intent.data_set)
     });

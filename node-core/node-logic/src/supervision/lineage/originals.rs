@@ -1,8 +1,12 @@
-//! Original folders of a stack: its first start on them, and its return to them (D6, D7).
+//! Original folders of a stack of containers (invariants D6 and D7 in `data_folders`).
 //!
 //! A stack may keep its data in a person's own folders, the originals, on one computer: its home.
 //! Other nodes run the stack from snapshots of these folders. Meanwhile the person may edit the
 //! originals, so the stack must not return and overwrite them until that person has decided.
+//!
+//! The *head* is the snapshot that the stack continues from, and a *conflict* is a snapshot with
+//! changes that the head lacks. The *holder* is the node that used the data last; each new holder
+//! has a higher *term*.
 
 use covey_types::{
     agent::{DataSnapshot, FolderState, SnapshotCause, Version},
@@ -12,9 +16,9 @@ use covey_types::{
 use super::Lineage;
 use crate::{records::SharedKey, supervision::placement::Exclusion};
 
-/// Longest work, in seconds, that is put down to the last moments of a crashed instance: twice the
-/// default limit for data loss. An instance that worked longer was cut off from the cluster, and
-/// people may have edited its files.
+/// Seconds of unreplicated work that a crash can explain: twice the default limit for data loss.
+/// If the originals are further ahead than that, the stack kept running while it was cut off from
+/// the cluster, and people may have edited its files.
 const MAX_CRASH_WORK_S: u64 = 120;
 
 impl<'a> Lineage<'a> {
@@ -23,7 +27,8 @@ impl<'a> Lineage<'a> {
         self.original_node
     }
 
-    /// Returns `true` if no present member has a snapshot of the original folders.
+    /// Whether the originals are the only source of the data, since no online member has a
+    /// snapshot.
     pub(crate) fn needs_originals(&self) -> bool {
         self.original_node.is_some() && self.head.is_none()
     }
@@ -52,8 +57,8 @@ impl<'a> Lineage<'a> {
         let is_crash_only = conflict.cause == SnapshotCause::Crashed
             && conflict.version.work_beyond(&self.head?.version) <= MAX_CRASH_WORK_S;
 
-        // The changes of a failed update or a rollback are set aside on purpose, in the same term.
-        // Changes are only in doubt if the stack has run elsewhere.
+        // A failed update or a rollback also leaves a conflict, but on purpose and without the
+        // stack leaving its home. We only suspect edits by a person if the stack has run elsewhere.
         let was_away = self.holder?.term > conflict.term || self.head?.node != home;
         let may_have_edits = was_away && !is_crash_only;
         let has_edits = conflict.precedence.edits.is_some();
@@ -68,17 +73,18 @@ impl<'a> Lineage<'a> {
             return Some(Exclusion::OriginalsEdited);
         }
 
-        // Any node but the home needs a snapshot to start from (D6).
+        // Any node but the home needs a snapshot to start from.
         let home = self.original_node?;
         if node != home {
             return if self.needs_originals() { Some(Exclusion::NoCopyOfOriginals) } else { None };
         }
 
-        // If the folder was left open, no snapshot shows yet whether it has changed.
+        // An open folder has had no final snapshot. If another node has taken over since, we can't
+        // tell yet whether someone has edited the originals.
         let folder = folder?;
         if folder.is_open() {
-            let has_successor = self.holder?.term > folder.holder.term;
-            return if has_successor { Some(Exclusion::OriginalsUnchecked) } else { None };
+            let was_taken_over = self.holder?.term > folder.holder.term;
+            return if was_taken_over { Some(Exclusion::OriginalsUnchecked) } else { None };
         }
 
         if self.undecided_originals().is_some() { Some(Exclusion::OriginalsEdited) } else { None }

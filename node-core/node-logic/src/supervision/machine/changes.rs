@@ -1,8 +1,11 @@
 //! Works out which agents must be evaluated again after a change of the replicated state.
 //!
 //! The handlers here update the indexes of supervision, and add agents to the `dirty` set for the
-//! next `reconcile`. This file also implements settling (S3): after a start or a stall, a node
-//! places no agents until it has compared its state with the members, or has waited long enough.
+//! next `reconcile`. Appending `waiting` to `dirty` gives every agent that could not start another
+//! chance.
+//!
+//! This file also implements *settling* (invariant S3 in `supervision`). After a start or a stall,
+//! a node places no agents until it has synchronized with the members, or has waited long enough.
 
 use std::sync::Arc;
 
@@ -26,6 +29,8 @@ use crate::{
 impl Supervision {
     /// Marks every agent for evaluation, after the replicated state was replaced.
     pub fn schedule_all_evaluations(&mut self, gossip: &GossipState) {
+        // Empty both indexes, which the loop below rebuilds. The agents that had ports are marked,
+        // so that their ports get closed even if they no longer exist.
         self.relations = Relations::default();
         self.dirty.append(&mut self.tcp_ports.specs);
 
@@ -48,27 +53,28 @@ impl Supervision {
         self.dirty.extend(self.hosted.keys().cloned());
     }
 
-    /// Suspends placements until the members have reported, or had time to report (S3).
+    /// Suspends placements until the members have reported, or had time to report.
     pub fn suspend_placements(&mut self, now: Now) {
         self.settles_at = Some(now.at + SETTLE_TIMEOUT);
         self.waiting_since = now.at;
         self.synced.clear();
     }
 
-    /// Ends the wait of S3 once the compared digests cover all members.
+    /// Settles if this node has synchronized with every member that is not known to be offline.
     pub(super) fn settle_if_synced(&mut self, view: LocalView<'_>) {
         if !view.membership.covers_all_members(&self.synced) {
             return;
         }
 
-        // The record of a member counts only once the member is considered up.
+        // A member's agents don't count until we have also received its heartbeats. If we settled
+        // before that, we would start those agents a second time.
         if self.synced.iter().all(|node| view.membership.state(*node) != PeerState::Unseen) {
             self.settle(view.gossip);
         }
     }
 
-    /// Handles the timeout of the wait of S3. The wait ends, unless a present member has not been
-    /// synchronized yet; then it is extended, up to a limit.
+    /// Settles after the timeout. If a member is online but not synchronized yet, the wait is
+    /// extended instead, up to a limit.
     pub(super) fn on_settle_timeout(&mut self, view: LocalView<'_>) {
         let now = view.now.at;
         let has_unsynced_member = view.roster.iter().any(|(node, _)| {
@@ -121,6 +127,7 @@ impl Supervision {
         self.assignments.record_sample(origin);
         self.dirty.append(&mut self.waiting);
 
+        // Our own summary also has the settings that decide which ports we open for agents.
         if origin == self.me && self.tcp_ports.is_outdated(self.me, view) {
             for name in &self.tcp_ports.specs {
                 if let Some(spec) = spec_of(view.gossip, name) {
@@ -164,7 +171,7 @@ impl Supervision {
     }
 
     /// Keeps the newest status that records an exit, so that the agent's restart history follows it
-    /// to its next node (S4).
+    /// to its next node.
     fn remember_exit(&mut self, name: &Name, status: &Arc<AgentStatus>) {
         if status.last_exit.is_none() {
             return;
@@ -184,10 +191,12 @@ impl Supervision {
 
         self.reset_history(name, out);
         self.schedule_evaluation(name, view.gossip);
-        self.record_majority(view.now, view, true);
+
+        let is_spec_change = true;
+        self.record_majority(view.now, view, is_spec_change);
     }
 
-    /// Handles a passed trial, which lets the next replica take its turn, and may void a failure.
+    /// Handles the news that an instance was updated successfully, so the next replica may follow.
     pub(super) fn on_pass(&mut self, instance: &Name, view: LocalView<'_>, out: &mut Outbox) {
         // The update of a replica is stored under the name of the replicated agent.
         let name = match base_of(instance) {
@@ -195,6 +204,7 @@ impl Supervision {
             _ => instance.clone(),
         };
 
+        // A success can cancel a recorded failure, which puts the new version back into effect.
         if view.gossip.shared().get(&SharedKey::UpdateFailure(name.clone())).is_some() {
             self.on_spec(&name, view, out);
         } else {
@@ -261,7 +271,8 @@ impl Supervision {
     /// require a majority may have to stop.
     pub(super) fn on_partition_change(&mut self, now: Now, view: LocalView<'_>) {
         self.dirty.append(&mut self.waiting);
-        self.record_majority(now, view, false);
+        let is_spec_change = false;
+        self.record_majority(now, view, is_spec_change);
 
         if self.relations.any_requires_majority() {
             for hosted in self.hosted.values() {
@@ -272,7 +283,7 @@ impl Supervision {
         }
     }
 
-    /// Records whether this node's partition has a majority, if any agent depends on that (S6).
+    /// Records whether this node's partition has a majority, if any agent depends on that.
     pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, is_spec_change: bool) {
         if self.relations.any_requires_majority() {
             let members = view.roster.iter().map(|(node, _)| (node, reachability(view, node)));

@@ -4,6 +4,9 @@
 //! start and stop instances, and learns the results from a `HostReport`. After an unexpected exit,
 //! the restart rule decides whether the agent restarts, is finished, or is parked as failed because
 //! it has exceeded its restart limit. Every change of phase is published to the other members.
+//!
+//! A *hand-off* moves a running agent to another node. A *successor* is an instance of a new
+//! version that runs beside the current one during an update.
 
 use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
@@ -63,6 +66,7 @@ impl Supervision {
             }
             HostReport::Started => {}
             HostReport::Exited(exit) => {
+                // These two describe a running instance, and must not carry over to the next one.
                 hosted.status.service_fault = None;
                 hosted.status.needs_data_folder = false;
                 self.cancel_successor(name, out);
@@ -73,8 +77,7 @@ impl Supervision {
         self.dirty.insert(name.clone());
     }
 
-    /// Handles the health of the services of a project. The trial of an update counts only the time
-    /// in which all services are ready.
+    /// Handles a report on the health of the containers in a compose project.
     pub(crate) fn on_project_health(
         &mut self,
         now: Now,
@@ -88,6 +91,8 @@ impl Supervision {
             return;
         }
 
+        // An update only succeeds once all containers have been ready for a while without a break,
+        // so any other report restarts that clock.
         if health != ProjectHealth::Ready && hosted.running_since.is_some() {
             hosted.running_since = Some(now.at);
         }
@@ -150,7 +155,7 @@ impl Supervision {
             return;
         }
 
-        // A program that cannot run here has not crashed; the next node is tried instead (S4).
+        // A program that cannot run here has not crashed; the next node is tried instead.
         if matches!(exit.reason, ExitReason::CannotRun { .. }) {
             self.remove_hosted(name, out);
             if !is_repetition {
@@ -167,7 +172,8 @@ impl Supervision {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         let mut rule = hosted.spec.restart;
 
-        // A stack that was stopped for a failed hand-off has not finished its work.
+        // A hand-off stops a stack before it moves the data. If the hand-off then fails, the stack
+        // has to start here again, even if its own policy would treat a clean exit as the end.
         let was_stopped =
             matches!(exit.reason, ExitReason::Stopped | ExitReason::StopTimeout { .. });
         if was_stopped && hosted.spec.home_of_data().is_some() {
@@ -198,6 +204,7 @@ impl Supervision {
 
         if consequence != ExitConsequence::Finish {
             hosted.status.crash_epoch = out.epoch(now);
+            // An exit while handling a message is blamed on that message, not on the agent.
             if !exit.handling {
                 hosted.crashes = hosted.crashes.saturating_add(1);
             }
@@ -214,8 +221,8 @@ impl Supervision {
         if hosted.status.phase == AgentPhase::BackingOff {
             self.start_instance(now, name, PlacementReason::Restart, out);
         } else if hosted.status.phase == AgentPhase::Failed {
-            // Fills the exit history, so that the next exit parks the agent again unless the
-            // instance outlives the window of the restart rule.
+            // A parked agent gets a single attempt. We move all its recorded exits to now, which
+            // keeps it at its restart limit, so that another early exit parks it again at once.
             hosted.status.exit_times.fill(now.wall);
             hosted.status.restarts = hosted.status.restarts.saturating_add(1);
 
@@ -256,14 +263,15 @@ impl Supervision {
         }
 
         if hosted.migration == MigrationStage::Sent {
-            self.retire(now, name, out);
+            self.stop_after_move(now, name, out);
         } else {
-            self.stop(now, name, None, out);
+            let replacement = None;
+            self.stop(now, name, replacement, out);
         }
     }
 
-    /// Handles the end of `FINISH_TIME`: stops a replaced service, or keeps it running if the
-    /// replacement was lost meanwhile.
+    /// Stops a service that has moved to another node, now that it has had time to finish its
+    /// requests. If the new instance was lost in the meantime, the service keeps running here.
     pub(super) fn on_finished(
         &mut self,
         now: Now,
@@ -274,7 +282,8 @@ impl Supervision {
         let Some(hosted) = self.hosted.get(name) else { return };
         let epoch = hosted.status.epoch;
 
-        // A replacement that restarts for an update is not lost.
+        // If we count as the host again, the new instance is not running. But when our version is
+        // outdated, that may only mean that the new instance is restarting for the update.
         let is_outdated = desired_state(view.gossip, name)
             .is_some_and(|desired| needs_restart(&hosted.spec, &desired.instance_spec()));
         let is_replacement_lost =
@@ -283,17 +292,19 @@ impl Supervision {
         if is_replacement_lost {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         } else {
-            self.stop(now, name, None, out);
+            let replacement = None;
+            self.stop(now, name, replacement, out);
         }
     }
 
     /// Stops an instance whose agent runs on a remote node now. A service first finishes its
     /// requests.
-    fn retire(&mut self, now: Now, name: &Name, out: &mut Outbox) {
+    fn stop_after_move(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         if self.hosted.get(name).is_some_and(|hosted| hosted.spec.may_overlap()) {
             self.finishing.entry(name.clone()).or_insert(now.at + Self::FINISH_TIME);
         } else {
-            self.stop(now, name, None, out);
+            let replacement = None;
+            self.stop(now, name, replacement, out);
         }
     }
 
@@ -311,7 +322,8 @@ impl Supervision {
             return;
         }
 
-        // The loss of its node counts as an exit of the previous instance.
+        // Going down with its node counts as a crash, which may restart other agents in the same
+        // supervision group. Epoch zero means that there was no crash.
         let crash_epoch =
             if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
         let name = spec.name.clone();
@@ -324,8 +336,11 @@ impl Supervision {
         self.start_instance(now, &name, reason, out);
     }
 
-    /// Returns the initial status of an agent. It inherits the restart history from previous nodes
-    /// if that history belongs to one of `generations`.
+    /// Returns the initial status of an agent, whose epoch the caller still has to set.
+    ///
+    /// The generation counts requested restarts and moves, and `generations` spans those since a
+    /// user last restarted the agent. Crashes on other nodes within that span are carried over, so
+    /// that moving an agent does not reset its restart limit.
     pub(super) fn initial_status(
         &self,
         now: Now,
@@ -371,7 +386,7 @@ impl Supervision {
         let token = self.agent_leases.token(name, now.at);
         let Some(hosted) = self.hosted.get_mut(name) else { return };
 
-        // An exclusive agent runs only under a lease (S8).
+        // An exclusive agent runs only under a lease, and without a token we don't have one.
         if hosted.spec.class == PartitionClass::Exclusive && token.is_none() {
             self.remove_hosted(name, out);
             return;
@@ -416,6 +431,8 @@ impl Supervision {
 
             hosted.spec = spec;
             hosted.status.generation = generation;
+
+            // A restart by a user forgives all earlier crashes.
             hosted.status.restarts = 0;
             hosted.crashes = 0;
             hosted.status.exit_times.clear();
@@ -469,7 +486,7 @@ impl Supervision {
         }
     }
 
-    /// Handles the update of a lease on an exclusive agent.
+    /// Handles the grant or loss of an exclusive agent's lease. `claim` identifies our request.
     pub(crate) fn on_lease_update(
         &mut self,
         now: Now,
@@ -497,7 +514,7 @@ impl Supervision {
         }
     }
 
-    /// Stops the agents whose leases are about to expire (S8).
+    /// Stops the exclusive agents whose leases are about to expire.
     pub(super) fn stop_expiring_agents(&mut self, now: Now, out: &mut Outbox) {
         let expired: Vec<Name> = self.agent_leases.expired(now.at).cloned().collect();
         for name in expired {
@@ -514,7 +531,8 @@ impl Supervision {
             AgentPhase::BackingOff,
         ];
         if self.hosted.get(name).is_some_and(|hosted| live_phases.contains(&hosted.status.phase)) {
-            self.stop(now, name, None, out);
+            let replacement = None;
+            self.stop(now, name, replacement, out);
         }
         self.dirty.insert(name.clone());
     }
@@ -565,7 +583,7 @@ impl Supervision {
                 hosted.migration = MigrationStage::None;
                 set_phase(now, hosted, AgentPhase::Running, out);
             }
-            (HandOffStep::Done, _) => self.retire(now, name, out),
+            (HandOffStep::Done, _) => self.stop_after_move(now, name, out),
             (HandOffStep::Begins | HandOffStep::Sent | HandOffStep::Fails, _) => {}
         }
     }
@@ -590,9 +608,11 @@ impl Supervision {
             }
         };
 
+        // A hand-off keeps the generation, so only the crashes of that generation carry over.
+        let generations = generation..=generation;
         let status = AgentStatus {
             epoch,
-            ..self.initial_status(now, name, &(generation..=generation), AgentPhase::Arriving)
+            ..self.initial_status(now, name, &generations, AgentPhase::Arriving)
         };
 
         self.tcp_ports.close(&spec, out);
@@ -618,7 +638,8 @@ impl Supervision {
 
         set_phase(now, hosted, AgentPhase::Starting, out);
 
-        // An instance without a state to restore has started already.
+        // An instance without a state to restore is running already. We ignored the runner's report
+        // of its start while it was `Arriving`, so we repeat that report now.
         if !hosted.spec.hands_over_state() {
             self.on_host(now, name, epoch, HostReport::Started, out);
         }
@@ -630,6 +651,7 @@ impl Supervision {
             return;
         }
 
+        // Kept stacks go on running without the node, so the shutdown does not wait for them.
         let has_only_kept_stacks = self.hosted.keys().all(|name| self.stacks.kept.contains(name));
         if has_only_kept_stacks && self.retired.is_empty() {
             out.internal_event(InternalEvent::AllStopped);

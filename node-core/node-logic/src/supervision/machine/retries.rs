@@ -1,4 +1,4 @@
-//! Failed starts on this node, and the times at which it offers to repeat them (S15).
+//! Failed starts on this node, and when to repeat them (invariant S15 in `supervision`).
 //!
 //! A node that cannot run an agent publishes the failure, so that the agent is placed elsewhere.
 //! After a delay the node offers another attempt, which it gets if no other node is left. The
@@ -26,7 +26,7 @@ use crate::{
 pub(super) struct FailedStart {
     record: StartFailure,
     at: Instant,
-    /// Number of consecutive attempts whose pull a registry has refused.
+    /// Number of consecutive attempts in which a registry refused to serve an image.
     refusals: u32,
     /// `true` if the program started, but kept crashing.
     has_crashed: bool,
@@ -40,8 +40,8 @@ impl FailedStart {
     const RETRY_DELAY: Duration = Duration::from_secs(5);
     /// Delay before an attempt that takes the agent or its data away from a better node.
     const TRANSFER_DELAY: Duration = Duration::from_mins(1);
-    /// Longest delay after a refused pull: seven requests an hour. It is shorter than
-    /// [`StartFailure::LIFETIME`], whose end resets the count of refusals.
+    /// Longest delay after a refused pull: seven requests an hour. It must be shorter than
+    /// [`StartFailure::LIFETIME`], or the failure would expire and the back-off would start over.
     const MAX_PULL_DELAY: Duration = Duration::from_mins(9);
 
     pub(super) fn is_announced(&self) -> bool {
@@ -68,7 +68,8 @@ impl FailedStart {
     ) -> Option<Duration> {
         let spec = desired.spec;
 
-        // A new secret clears the failure, and providers lock out clients that repeat a wrong key.
+        // If a secret is missing or an API has rejected its key, retrying won't help, and may get
+        // us locked out by the provider. The failure is cleared as soon as the secret changes.
         let awaits_secret = matches!(spec.runtime, Runtime::Endpoint { .. })
             || spec.secrets.iter().any(|secret| self.record.error.contains(secret.as_str()));
         if awaits_secret {
@@ -108,8 +109,8 @@ impl FailedStart {
     }
 }
 
-/// Whether a requirement concerns files. Only these checks are always just a few seconds old, so
-/// only they prove that the cause of a failure still exists.
+/// Whether a requirement concerns files. Files are checked every few seconds, so a missing file
+/// shows that a retry would fail too. The results of other checks may be out of date.
 fn is_about_files(requirement: &Requirement) -> bool {
     matches!(
         requirement,
@@ -153,7 +154,8 @@ impl Supervision {
         if let Some(failure) = self.start_failures.get_mut(name) {
             failure.has_crashed = true;
         }
-        self.stop(now, name, None, out);
+        let replacement = None;
+        self.stop(now, name, replacement, out);
     }
 
     /// Withdraws the expired failures, and offers the attempts that are due.

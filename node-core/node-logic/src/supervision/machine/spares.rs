@@ -1,10 +1,13 @@
 //! Spares: second instances of services, which answer requests while the node of the first instance
-//! is suspect (S14).
+//! is suspect (invariant S14 in `supervision`).
 //!
 //! A node is suspect while it is silent for longer than expected, but not yet declared down. A
-//! spare runs on the node that would take the service over. It has no status and no claim, so only
-//! gateways know it, through the detours that this file publishes. A takeover makes the spare the
-//! instance of the service; if the suspect returns, the spare stops.
+//! spare runs on the node that would take the service over. If the suspect is indeed lost, the
+//! spare becomes the service's regular instance. If the suspect returns, the spare stops.
+//!
+//! A spare publishes no status and does not register the service's name, so it cannot displace the
+//! first instance. Only the gateways, which forward clients' requests, use it. They learn of it
+//! from the *detours*: the members whose heartbeats are overdue, and the routes to the spares.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -31,8 +34,8 @@ use crate::{
     },
 };
 
-/// Maximum number of spares on a node. A weak wireless link makes its node suspect many times a
-/// day, and each time must not start more programs than a small computer can bear.
+/// Maximum number of spares on a node. A node on weak Wi-Fi becomes suspect many times a day, and
+/// that must not flood a small computer with programs each time.
 const MAX_SPARES: usize = 16;
 
 /// Spares of this node, and those that the members report.
@@ -52,7 +55,7 @@ pub(super) struct Spares {
 struct Spare {
     spec: Arc<AgentSpec>,
     epoch: Epoch,
-    /// Generation of the intent at the start.
+    /// The agent's generation when the spare started. It changes if a user restarts the agent.
     generation: u64,
     /// Node of the original, the instance for which the spare stands in.
     suspect: NodeId,
@@ -79,7 +82,7 @@ impl Supervision {
             .spares
             .local
             .iter()
-            .filter(|(_, spare)| !self.needs(spare, view))
+            .filter(|(_, spare)| !self.is_spare_needed(spare, view))
             .map(|(name, _)| name.clone())
             .collect();
         for name in unneeded {
@@ -118,7 +121,8 @@ impl Supervision {
             }
 
             let Some(desired) = desired_state(view.gossip, name) else { continue };
-            if self.decision_inputs(view, &candidates).starts_spare(&desired, suspect, status) {
+            if self.decision_inputs(view, &candidates).should_start_spare(&desired, suspect, status)
+            {
                 self.start_spare(view.now, desired.instance_spec(), suspect, status, out);
             }
         }
@@ -151,7 +155,7 @@ impl Supervision {
     }
 
     /// Returns `true` while a spare stands in for its original, or bridges the time of a takeover.
-    fn needs(&self, spare: &Spare, view: LocalView<'_>) -> bool {
+    fn is_spare_needed(&self, spare: &Spare, view: LocalView<'_>) -> bool {
         if !spare.is_active() || self.leaving || !self.is_settled() {
             return false;
         }
@@ -174,7 +178,8 @@ impl Supervision {
             return view.membership.state(node) == PeerState::Suspect;
         }
 
-        // After the loss of the original, the spare serves until the next instance runs.
+        // If we saw the original's node fail, the spare serves until the next instance runs, for a
+        // limited time.
         match view.membership.loss(view.now, spare.suspect) {
             Some(Loss::Seen { silent_for }) => {
                 silent_for < Membership::RETURN_TIME
@@ -262,9 +267,9 @@ impl Supervision {
 }
 
 impl DecisionInputs<'_> {
-    /// Returns `true` if this node starts the spare of a service that runs on `suspect` with
-    /// `status`. The overdue members are marked as lost among the candidates.
-    fn starts_spare(
+    /// Whether this node is the one to start a spare for a service that runs on `suspect`. The
+    /// caller must have marked the overdue members as lost in `self.candidates`.
+    fn should_start_spare(
         &self,
         desired: &DesiredState<'_>,
         suspect: NodeId,
@@ -274,7 +279,7 @@ impl DecisionInputs<'_> {
             return false;
         }
 
-        // A spare stands in only for an up-to-date instance that runs and is not on trial.
+        // A spare stands in only for an instance that runs, and is not being updated or restarted.
         let is_steady = self.trial_of(desired).is_none()
             && status.phase == AgentPhase::Running
             && status.generation == desired.intent.generation;
@@ -289,7 +294,10 @@ impl DecisionInputs<'_> {
             return false;
         }
 
-        match self.choose_capable(desired, true) {
+        // Some agents are placed by a single member, the steward. We predict its choice instead of
+        // waiting for it. Among equally good nodes, the first one starts the spare.
+        let as_steward = true;
+        match self.choose_capable(desired, as_steward) {
             TargetChoice::Node(node) => node == self.me,
             TargetChoice::Assign(nodes) => nodes.first() == Some(&self.me),
             TargetChoice::Nowhere(_) => false,

@@ -1,4 +1,4 @@
-//! Stacks of this node, whose containers keep running without it (S17).
+//! Stacks of this node, whose containers keep running without it (invariant S17 in `supervision`).
 //!
 //! A stack is an agent that consists of containers. If the node crashes, a separate process, the
 //! watchdog, stops them when their lease ends; only then may another computer take the stack over.
@@ -23,7 +23,7 @@ use crate::{
     },
 };
 
-/// Reason for the end of a node whose computer stays on.
+/// Reason why the node's process exits while its computer stays on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DetachReason {
     /// The node starts again at once. All stacks keep running.
@@ -38,15 +38,16 @@ pub struct StackLeases {
     /// Stacks that may have running containers, with their lease times; `None` if the lease is
     /// unlimited.
     pub stacks: BTreeMap<Name, Option<LeaseTimes>>,
-    /// `false` until the node has heard from the members after its start. The leases of its
-    /// predecessor count until then, so that a node that keeps crashing renews none.
+    /// `false` until the node has heard from the other members after its start. Until then, the
+    /// watchdog keeps the deadlines from before the restart. Otherwise a node in a crash loop would
+    /// renew the leases at every start, while the other members take its stacks over.
     pub is_decided: bool,
 }
 
 /// State of supervision about the stacks of this node.
 #[derive(Debug, Default)]
 pub(super) struct LocalStacks {
-    /// Stacks that keep running after the graceful leave that is in progress.
+    /// Stacks that will keep running after the shutdown that is in progress.
     pub(super) kept: BTreeSet<Name>,
     /// See [`StackLeases::is_decided`].
     is_decided: bool,
@@ -62,14 +63,18 @@ impl Supervision {
                 continue;
             }
 
+            // The range says which earlier crashes count toward the restart limit. The stack has
+            // not moved, so it contains only the current generation.
             let generations = desired.intent.generation..=desired.intent.generation;
             let spec = desired.instance_spec();
             self.start(view.now, spec, generations, PlacementReason::Attached, out);
+
+            // Assume that another computer could take over, until `update_leases` knows better.
             self.set_lease(name, StackLease::Limited, out);
         }
     }
 
-    /// Exempts stacks from the graceful leave that follows.
+    /// Chooses the stacks that keep running after the coming shutdown, and sets their leases.
     pub(crate) fn detach(&mut self, reason: DetachReason, view: LocalView<'_>, out: &mut Outbox) {
         let mut steady_stacks = Vec::new();
         for hosted in self.active_stacks() {
@@ -82,7 +87,7 @@ impl Supervision {
         for (name, old_lease) in steady_stacks {
             let lease = match reason {
                 // Another computer can take this stack, so it leaves like any other agent.
-                DetachReason::Stop if self.has_successor(&name, view) => continue,
+                DetachReason::Stop if self.can_run_elsewhere(&name, view) => continue,
                 DetachReason::Stop => StackLease::Unlimited,
                 DetachReason::Restart if old_lease == StackLease::Unlimited => old_lease,
                 DetachReason::Restart => StackLease::Extended,
@@ -93,7 +98,7 @@ impl Supervision {
         }
     }
 
-    /// Returns the stacks that keep running after the graceful leave that is in progress.
+    /// Returns the stacks that will keep running after the shutdown that is in progress.
     pub(crate) fn kept_stacks(&self) -> &BTreeSet<Name> {
         &self.stacks.kept
     }
@@ -138,14 +143,14 @@ impl Supervision {
         let names: Vec<Name> =
             self.active_stacks().map(|hosted| hosted.spec.name.clone()).collect();
         for name in names {
-            let can_fail_over =
-                self.is_data_available_elsewhere(&name, view) && self.has_successor(&name, view);
+            let can_fail_over = self.is_data_available_elsewhere(&name, view)
+                && self.can_run_elsewhere(&name, view);
             let lease = if can_fail_over { StackLease::Limited } else { StackLease::Unlimited };
             self.set_lease(&name, lease, out);
         }
     }
 
-    /// Whether another present node has a snapshot of a stack's data, or the stack has no data.
+    /// Whether another online node has a snapshot of a stack's data, or the stack has no data.
     fn is_data_available_elsewhere(&self, name: &Name, view: LocalView<'_>) -> bool {
         let lineage = Lineage::of(name, view);
         if lineage.head_version().is_none() {
@@ -157,18 +162,21 @@ impl Supervision {
         })
     }
 
-    /// Returns `true` if another present node may run a stack.
-    fn has_successor(&self, name: &Name, view: LocalView<'_>) -> bool {
+    /// Whether another online node may run a stack.
+    fn can_run_elsewhere(&self, name: &Name, view: LocalView<'_>) -> bool {
         let Some(desired) = desired_state(view.gossip, name) else { return false };
 
-        // A stack that travels with this portable computer is taken over only by choice.
+        // A stack with data that is pinned to this laptop stays with it, unless a user intervenes.
         if desired.intent.pin == Some(self.me) && desired.travels(view) {
             return false;
         }
 
         let mut others = self.candidates(view);
         others.retain(|candidate| candidate.node != self.me);
-        match self.decision_inputs(view, &others).choose_capable(&desired, true) {
+
+        // Some agents are placed by a single member, the steward. Predict what it would choose.
+        let as_steward = true;
+        match self.decision_inputs(view, &others).choose_capable(&desired, as_steward) {
             TargetChoice::Node(node) => node != self.me,
             TargetChoice::Assign(_) => true,
             TargetChoice::Nowhere(_) => false,

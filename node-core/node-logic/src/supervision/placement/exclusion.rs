@@ -24,7 +24,7 @@ pub enum Exclusion {
     #[error("not synced yet")]
     NoSummary,
     /// Observers host no agents.
-    #[error("observers host no agents")]
+    #[error("observers don't run agents")]
     Observer,
     /// An operator cordoned the node.
     #[error("accepts no new agents")]
@@ -41,20 +41,20 @@ pub enum Exclusion {
     /// The data of the agent was written on this other system.
     #[error("the data stays on {0}, unless the agent lists its systems (`--os`)")]
     DataSystem(String),
-    /// The data is only in the original folders on another node.
+    /// The stack's data exists only in the user's own folders (the originals) on another node.
     #[error("has no copy of the stack's original folders yet")]
     NoCopyOfOriginals,
     /// The original folders on the node have changes about which a person has to decide.
     #[error("the original folders have changes to use or discard first; see `covey status`")]
     OriginalsEdited,
-    /// The original folders on the node have no snapshot since the stack left them.
+    /// The stack has run elsewhere, and the node has not yet checked its originals for edits.
     #[error("the original folders are not checked for changes yet")]
     OriginalsUnchecked,
     /// The agent requires a different architecture.
     #[error("the agent does not support {0}")]
     Arch(String),
     /// A label is missing or differs.
-    #[error("lacks the label {0}={1}")]
+    #[error("doesn't have the label {0}={1}")]
     Label(String, String),
     /// The node lacks a capability.
     #[error("does not offer {0}")]
@@ -82,7 +82,10 @@ pub enum Exclusion {
     #[error("does not accept agents from other computers")]
     Programs,
     /// The owner of the node demands full isolation of the programs of remote users.
-    #[error("accepts from other computers only confined agents and containers without its folders")]
+    #[error(
+        "only accepts agents from other computers if they are confined, or are containers \
+        without bind mounts"
+    )]
     Unconfined,
     /// The agent is confined, and the system of the node cannot enforce that.
     #[error("cannot confine programs, which needs Linux 6.12 or later with Landlock")]
@@ -111,7 +114,8 @@ pub enum Exclusion {
     /// An agent that must not share the node is there.
     #[error("{0}, which must run on a different computer, runs there")]
     AntiAffinity(Name),
-    /// A stack on the home computer of the agent uses this network or container of the agent.
+    /// Another stack on the agent's home computer uses one of the agent's networks or containers.
+    /// The fields name that stack and what it uses.
     #[error("{0} uses {1} too, so both stay on their computer")]
     SharedWith(Name, String),
 }
@@ -201,8 +205,8 @@ pub fn is_keeper(spec: &AgentSpec, intent: &Intent, node: NodeId, role: Option<R
     spec.placement.keepers.includes(intent.owner, node, role)
 }
 
-/// Returns `true` if `node` is away from home, and the agent neither belongs to its user nor
-/// travels with it.
+/// Whether `node` is a laptop in a foreign network, and therefore must not run the agent. It may
+/// still run its own user's agents, and those for which [`travels_with`] holds.
 #[must_use]
 pub fn is_barred_away(
     spec: &AgentSpec,
@@ -215,7 +219,8 @@ pub fn is_barred_away(
         && !travels_with(spec, intent, node, summary)
 }
 
-/// Returns `true` if `node` is a portable computer that was chosen for an agent with data.
+/// Whether the agent goes wherever `node` goes: it has data, and is pinned to that portable
+/// computer.
 #[must_use]
 pub fn travels_with(
     spec: &AgentSpec,
@@ -241,9 +246,9 @@ pub fn is_permitted(
 
     match summary.programs {
         ProgramPolicy::Own => false,
-        // The isolation holds only for a valid specification, and a tampered node can sign an
-        // invalid one: for example with a relative volume, or with files that are written through
-        // the links of a stored tree.
+        // We validate the specification again, because a compromised node could have skipped that.
+        // An invalid one can escape the isolation, for example with a relative volume path, or by
+        // writing files through symbolic links.
         ProgramPolicy::Confined => {
             spec.runtime.isolation() == Isolation::Full && spec.check().is_ok()
         }

@@ -42,7 +42,7 @@ pub(super) async fn ask(
     let HostQuestion { agent, text, form, details, link, timeout_ms } = question;
     let primitives = &user.primitives.consensus;
     if link.is_some() {
-        withdraw_stale_links(primitives, user.messages().node(), &agent).await?;
+        withdraw_stale_sign_ins(primitives, user.messages().node(), &agent).await?;
     }
 
     let plan = QuestionPlan {
@@ -57,7 +57,8 @@ pub(super) async fn ask(
         link,
         session: None,
     };
-    let (cluster, id) = open_question(primitives, plan, None).await?;
+    let idempotency_key = None;
+    let (cluster, id) = open_question(primitives, plan, idempotency_key).await?;
 
     let mut withdrawal = QuestionWithdrawal { primitives, tasks, question: Some((cluster, id)) };
     let view = wait_for_end(primitives, cluster, id).await?;
@@ -66,32 +67,36 @@ pub(super) async fn ask(
     Ok(view.answer.map(|answer| answer.to_string()))
 }
 
-/// Returns the tokens of an agent on this node.
+/// Returns the tokens that this node has stored from the agent's last sign-in, if any.
 pub(super) async fn sign_in(user: &Caller, agent: &Name) -> ApiResult<Option<SecretValue>> {
-    let name = own_secret(user, agent).await?;
+    let name = sign_in_secret_name(user, agent).await?;
     let secrets = user.read(move |node: &Node| node.open_secrets(&[name]).ok()).await?;
     let Some(mut secrets) = secrets else { return Ok(None) };
 
     Ok(secrets.pop().map(|(_, value)| value))
 }
 
-/// Stores the tokens of an agent as a secret that only this node reads. Two nodes with the same
-/// refresh token would revoke it by using it twice.
+/// Stores an agent's tokens as a secret that only this node can read.
+///
+/// A refresh token may be used only once. If two nodes shared it, both would use it, and the
+/// outside service would revoke it.
 pub(super) async fn store_sign_in(
     user: &Caller,
     agent: &Name,
     value: SecretValue,
 ) -> ApiResult<()> {
-    let name = own_secret(user, agent).await?;
+    let name = sign_in_secret_name(user, agent).await?;
     let audience = Some(Audience::Only([user.messages().node()].into()));
 
     user.command(Command::SetSecret { name, value, audience }).await?;
     Ok(())
 }
 
-/// Returns the name of the secret with the tokens. Fails if a different node has taken that name,
-/// because the owner of a secret reads its values.
-async fn own_secret(user: &Caller, agent: &Name) -> ApiResult<SecretName> {
+/// Returns the name of the secret in which this node stores the agent's tokens.
+///
+/// Fails if another node has created a secret of that name. A secret's owner can always read it, so
+/// that node would get our tokens.
+async fn sign_in_secret_name(user: &Caller, agent: &Name) -> ApiResult<SecretName> {
     let me = user.messages().node();
     let suffix: String = hex(&me.0).chars().take(8).collect();
     let text = format!("{agent}/SIGN_IN_{suffix}");
@@ -108,10 +113,16 @@ async fn own_secret(user: &Caller, agent: &Name) -> ApiResult<SecretName> {
 
 /// Withdraws the sign-in questions that an agent left open when this node last stopped, because no
 /// answer can complete them any more.
-async fn withdraw_stale_links(primitives: &Primitives, me: NodeId, agent: &Name) -> ApiResult<()> {
+async fn withdraw_stale_sign_ins(
+    primitives: &Primitives,
+    me: NodeId,
+    agent: &Name,
+) -> ApiResult<()> {
     let group = primitives.wait_for_group().await?;
     let (stale_questions, _) = group
-        .read_linearizable(PROPOSE_TIMEOUT, |state: &ClusterState| open_links(state, me, agent))
+        .read_linearizable(PROPOSE_TIMEOUT, |state: &ClusterState| {
+            pending_sign_ins(state, me, agent)
+        })
         .await?;
 
     for question in stale_questions {
@@ -123,7 +134,7 @@ async fn withdraw_stale_links(primitives: &Primitives, me: NodeId, agent: &Name)
 }
 
 /// Returns the numbers of the open sign-in questions that the node `me` has asked for `agent`.
-fn open_links(state: &ClusterState, me: NodeId, agent: &Name) -> Vec<u64> {
+fn pending_sign_ins(state: &ClusterState, me: NodeId, agent: &Name) -> Vec<u64> {
     state
         .questions()
         .iter_open()

@@ -9,7 +9,7 @@ use covey_types::{Name, event::BarrierOutcome, lease::LeaseHolder};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{check_wait, key, propose, session};
+use super::{NO_IDEMPOTENCY_KEY, check_wait, key, propose, session};
 use crate::control::{ApiResult, Control, ErrorCode, caller::Caller};
 
 /// Waits at a barrier until all parties have arrived.
@@ -63,11 +63,13 @@ pub(crate) async fn wait_at_barrier(
 
 pub(crate) async fn break_barrier(control: &Control, request: BreakBarrier) -> ApiResult<()> {
     let BreakBarrier { barrier, generation } = request;
+
+    // The command must say who broke the barrier. The user has no session, so use a fixed name.
     let operator = Name::new("operator")
         .map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
     let by = LeaseHolder::session(control.node.id(), operator);
 
     let command = CoordinationCommand::Break { barrier, generation, by };
-    propose(&control.caller, command, None).await?;
+    propose(&control.caller, command, NO_IDEMPOTENCY_KEY).await?;
     Ok(())
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
-    Fence, fenced, freshness, propose,
+    Fence, NO_IDEMPOTENCY_KEY, fenced, freshness, propose,
     scope::{self, AccessPath},
 };
 use crate::{
@@ -121,13 +121,14 @@ pub(crate) async fn discard(control: &Control, request: RemoveCounter) -> ApiRes
     let caller = &control.caller;
     let RemoveCounter { counter } = request;
 
-    match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, None).await? {
+    let any_scope = None;
+    match scope::resolve_path(caller, ScopedValueKind::Counter, &counter, any_scope).await? {
         AccessPath::Consensus => {
-            propose(caller, CoordinationCommand::Discard { counter }, None).await?;
+            propose(caller, CoordinationCommand::Discard { counter }, NO_IDEMPOTENCY_KEY).await?;
             Ok(())
         }
-        // A CRDT counter cannot be removed, because concurrent changes of other nodes could not be
-        // distinguished from the removed ones.
+        // A CRDT counter cannot be removed. When another node's count arrived later, we could not
+        // tell which part of it was added before the removal and which after.
         AccessPath::Crdt(crdt_scope) => {
             Err(scope::needs_consensus(crdt_scope, "to remove a counter"))
         }

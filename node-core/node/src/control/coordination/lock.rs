@@ -11,7 +11,7 @@ use covey_types::{Name, lease::LockKey};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{check_wait, key, propose, session};
+use super::{NO_IDEMPOTENCY_KEY, check_wait, key, propose, session};
 use crate::control::{ApiResult, Control, caller::Caller};
 
 /// Acquires a lock, an election or a permit of a semaphore.
@@ -21,8 +21,8 @@ use crate::control::{ApiResult, Control, caller::Caller};
 pub struct AcquireLease {
     /// Lock, election or semaphore.
     pub lock: LockKey,
-    /// Maximum number of concurrent holders: equal for all clients of a semaphore, otherwise 1;
-    /// default 1.
+    /// Maximum number of concurrent holders; default 1. Only a semaphore may have more, and all of
+    /// its clients must pass the same number.
     pub permits: Option<u32>,
     /// Session that identifies the holder on this node; default: a new session. A repeated request
     /// of one session is granted once.
@@ -39,11 +39,11 @@ pub struct AcquireLease {
 /// Acquired lease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct LeaseHeld {
-    /// Fencing token, which increases with every grant; the term of an election.
+    /// Fencing token, which increases with every grant. For an election, this is the term.
     pub token: u64,
 }
 
-/// Renews a lease; reserved for the holder.
+/// Renews a lease. Only its holder may do so.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct RenewLease {
@@ -63,7 +63,7 @@ pub struct RevokeLease {
     pub token: u64,
 }
 
-/// Releases a lease; reserved for the holder.
+/// Releases a lease. Only its holder may do so.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseLease {
@@ -83,7 +83,7 @@ pub struct ReleaseLease {
 pub struct WatchLease {
     /// Lock, election or semaphore.
     pub lock: LockKey,
-    /// Fencing token of the known lease; default: no known holder.
+    /// Fencing token of the lease that the client last saw; omitted if it saw no holder.
     pub known: Option<u64>,
     /// Time to wait for a change, in milliseconds: default 0, at most 3,600,000.
     pub wait_ms: Option<u64>,
@@ -114,7 +114,7 @@ pub(crate) async fn acquire(caller: &Caller, request: AcquireLease) -> ApiResult
 
 pub(crate) async fn renew(caller: &Caller, request: RenewLease) -> ApiResult<()> {
     let RenewLease { lock, token } = request;
-    propose(caller, CoordinationCommand::Renew { lock, token }, None).await?;
+    propose(caller, CoordinationCommand::Renew { lock, token }, NO_IDEMPOTENCY_KEY).await?;
     Ok(())
 }
 
@@ -126,7 +126,8 @@ pub(crate) async fn release(caller: &Caller, request: ReleaseLease) -> ApiResult
 
 pub(crate) async fn revoke(control: &Control, request: RevokeLease) -> ApiResult<()> {
     let RevokeLease { lock, token } = request;
-    propose(&control.caller, CoordinationCommand::Revoke { lock, token }, None).await?;
+    let command = CoordinationCommand::Revoke { lock, token };
+    propose(&control.caller, command, NO_IDEMPOTENCY_KEY).await?;
     Ok(())
 }
 

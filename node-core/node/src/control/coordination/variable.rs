@@ -112,7 +112,7 @@ pub struct WatchVariable {
     /// Scope of the variable; default: the scope in which the variable exists, or `cluster`.
     #[ts(optional)]
     pub scope: Option<ReplicationScope>,
-    /// Known version; default 0, for none.
+    /// The last version that the client has seen; default 0, for none.
     #[serde(default)]
     #[ts(optional, as = "Option<u32>")]
     pub known: u64,
@@ -125,8 +125,8 @@ pub struct WatchVariable {
 pub struct VariableChanges {
     /// Writes after the known version, oldest first; empty after a timeout.
     pub writes: Vec<WrittenView>,
-    /// `false` if writes are missing: old writes were dropped, or the variable was removed and created
-    /// again.
+    /// `false` if writes are missing, because old ones were dropped, or because the variable was
+    /// removed and created again.
     pub complete: bool,
 }
 
@@ -157,7 +157,8 @@ pub(crate) async fn register(caller: &Caller, request: RegisterVariable) -> ApiR
             to_variable_set(&response)
         }
         AccessPath::Crdt(crdt_scope) => {
-            scope::reject_consensus_options(crdt_scope, None, key.as_ref())?;
+            let no_fence = None;
+            scope::reject_consensus_options(crdt_scope, no_fence, key.as_ref())?;
             match crdt_scope {
                 // Only this node writes a local variable, so there is nothing to merge.
                 CrdtScope::Local => check_strategy(strategy, &[])?,
@@ -221,6 +222,7 @@ pub(crate) async fn watch_variable(
 
     let consensus = &caller.primitives.consensus;
     let Some(changes) = consensus.watch_variable(&variable, known_version, wait).await? else {
+        // The wait timed out without a new write.
         return Ok(VariableChanges { writes: Vec::new(), complete: true });
     };
 
@@ -239,7 +241,8 @@ pub(crate) async fn remove(caller: &Caller, request: RemoveVariable) -> ApiResul
             Ok(())
         }
         AccessPath::Crdt(crdt_scope) => {
-            scope::reject_consensus_options(crdt_scope, None, key.as_ref())?;
+            let no_fence = None;
+            scope::reject_consensus_options(crdt_scope, no_fence, key.as_ref())?;
 
             let erase = VariableCommand::Erase { expected };
             let command = CrdtCommand::Variable { variable, reach: crdt_scope, command: erase };

@@ -136,7 +136,7 @@ pub(super) fn schedule(reason: &ScheduleError) -> &'static str {
         ScheduleError::Exists { .. } => "Remove that schedule first, or choose another name.",
         ScheduleError::Unknown { .. } => "Check the list of schedules.",
         ScheduleError::Decided { .. } => "No action is needed.",
-        ScheduleError::Running { .. } => "Wait for its end, or cancel the task.",
+        ScheduleError::Running { .. } => "Wait until it finishes, or cancel the task.",
         ScheduleError::Rejected { .. } => "Correct the task, or wait until others end.",
         ScheduleError::TooLarge { .. } => "Put the work into a program, and schedule its command.",
         ScheduleError::Full { .. } => "Remove unused schedules.",
@@ -161,14 +161,14 @@ pub(super) fn question(reason: &QuestionError) -> &'static str {
 /// Returns the remedy for an error of a workflow.
 pub(super) fn workflow(reason: &WorkflowError) -> &'static str {
     match reason {
-        WorkflowError::Running { .. } => "Wait for its end, or choose another name.",
+        WorkflowError::Running { .. } => "Wait until it finishes, or choose another name.",
         WorkflowError::Unknown { .. } => "Check the list of workflows.",
         WorkflowError::Ended { .. } => "No action is needed.",
         WorkflowError::Invalid { .. } => "Correct the step.",
         WorkflowError::Full { .. } | WorkflowError::OwnerFull { .. } => {
             "Wait until a workflow ends."
         }
-        WorkflowError::NotStarter { .. } => "Ask a member with the role operator.",
+        WorkflowError::NotStarter { .. } => "Use a computer that has the role operator.",
     }
 }
 
@@ -270,7 +270,7 @@ pub(super) fn wake(reason: WakeError) -> &'static str {
             "Start the computer by hand: the cluster learns the address while Covey runs there."
         }
         WakeError::OtherNetwork => {
-            "Use a member in the same network, or start the computer by hand."
+            "Use a computer on the same network, or start the computer by hand."
         }
         WakeError::TooSoon => "Wait a minute: the computer may be starting.",
         WakeError::Unsent => "Check the log and the network connection of this computer.",

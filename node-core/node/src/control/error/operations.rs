@@ -11,28 +11,29 @@ use crate::operations::{
 };
 
 impl BackupError {
-    /// Returns the sentence on the effect of the error.
+    /// Returns the sentence that tells the user what state the failure has left behind.
     pub(super) fn effect(&self) -> &'static str {
         match self {
             Self::StaleExport { .. } => "The newest snapshot was exported.",
             Self::Unconfirmed { .. } => "The outcome is unknown.",
-            // Original folders stay partly written if another program interferes.
+            // We can't promise that nothing changed: if another program interferes, the stack's
+            // folders may be left partly written.
             Self::NotReplaced { .. } => "No file was lost.",
             _ => "Nothing was changed.",
         }
     }
 
-    /// Returns the sentence on the remedy.
+    /// Returns the sentence that tells the user what to do next.
     pub(super) fn remedy(&self) -> &'static str {
         match self {
             Self::Selector { .. } => "Use a form such as 3f2a91c0, 2h or 2026-01-31T12:00.",
             Self::NoSnapshot { .. } | Self::AmbiguousId { .. } => {
-                "Take an id from the list of its snapshots."
+                "Choose a snapshot on the agent's Data tab, or from `covey data ls NAME`."
             }
             Self::NoWayBack { .. } => {
                 "Roll back without data, and restore a snapshot or a conflict of your choice."
             }
-            Self::NoLeftover { .. } => "Take an id from the list of leftover files.",
+            Self::NoLeftover { .. } => "Choose an id from `covey data leftovers ls`.",
             Self::Leftover { .. } => "Try again, or open that folder on its computer.",
             Self::NoFile { .. } => {
                 "Choose another snapshot, or a path within the data folder. For a bind mount of a \
@@ -42,24 +43,25 @@ impl BackupError {
                 "Restore that whole folder, or download the file instead."
             }
             Self::NoDataFolder { .. } => {
-                "Start an agent that keeps its files; of several copies name one, as in notes.1."
+                "Choose an agent that keeps its data. If it has replicas, choose one, such as \
+                 notes.1."
             }
             Self::NotDiscardable { .. } => {
-                "No action is needed: the history is thinned out in time."
+                "No action is needed: Covey deletes old snapshots automatically."
             }
             Self::EditsClash { .. } => {
                 "Restore the conflict, or restore single files of it and discard the rest."
             }
             Self::NotWaiting { .. } | Self::NoEdits { .. } => {
-                "Look at the state of the agent again."
+                "Check the agent's page, or run `covey status`."
             }
-            Self::InProgress { .. } => "Wait until that command has ended.",
-            Self::NotReplaced { .. } => "Remove that cause, and try again.",
+            Self::InProgress { .. } => "Wait until that command has finished, and try again.",
+            Self::NotReplaced { .. } => "Fix that, and try again.",
             Self::Unconfirmed { .. } => {
                 "Check the status and the snapshots of the agent before you try again."
             }
             Self::StaleExport { .. } => {
-                "Resolve the problem that the status shows for the agent, and try again."
+                "Fix the agent's problem that Home or `covey status` shows, and try again."
             }
             Self::UnfinishedUpdate { .. } => {
                 "Wait for the update, and start the agent if it is stopped."
@@ -69,7 +71,7 @@ impl BackupError {
                 "Mount the disk. For a new or emptied disk, create that folder and export again."
             }
             Self::ChangedExport { .. } => {
-                "Use the export before it, or start the agent from these files as they are."
+                "Use an earlier export, or start the agent from these files as they are."
             }
         }
     }

@@ -69,7 +69,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         },
         ErrorCode::ForbiddenToDevice { title } => Sentences {
             what: "Nothing was done.",
-            why: format!("This device lacks the right for this: {title}."),
+            why: format!("This device isn't allowed to do this: {title}."),
             next: "Do this on a computer of the cluster.",
         },
         ErrorCode::AgentExists { name } => Sentences {
@@ -80,7 +80,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::UnknownAgent { name } => Sentences {
             what: "Nothing was done.",
             why: format!("There is no agent {name} in this cluster."),
-            next: "Check the list of agents; it may have been removed.",
+            next: "Check the name on the Agents page, or with `covey ls`.",
         },
         ErrorCode::CannotPlace { name, node, reasons } => Sentences {
             what: "Nothing was done.",
@@ -90,7 +90,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::NotRunning { name } => Sentences {
             what: "The message was not delivered.",
             why: format!("The agent {name} is not running."),
-            next: "Check its placement and its logs, or restart it.",
+            next: "Check its status and its logs, or restart it.",
         },
         ErrorCode::Busy { name } => Sentences {
             what: "The message was not delivered.",
@@ -203,14 +203,16 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         },
         ErrorCode::Draining => Sentences {
             what: "Nothing was registered.",
-            why: "This computer is being emptied.".into(),
+            why: "This computer is moving its agents away.".into(),
             next: "Use another computer.",
         },
         ErrorCode::NoQuorum { have, need } => Sentences {
             what: "Nothing was changed.",
-            why: format!("Too few computers are reachable: {have} of {need} needed."),
-            next: "Start a missing computer. If it is gone for good, recover the cluster \
-                   without it.",
+            why: format!(
+                "Too few computers are reachable: the cluster needs {need} and has {have}."
+            ),
+            next: "Start a missing computer. If it is gone for good, `covey coordination \
+                   recovery` shows how to continue without it.",
         },
         ErrorCode::NoLeader => Sentences {
             what: "Nothing was changed.",
@@ -305,12 +307,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::UnknownNode { node } => Sentences {
             what: "Nothing was done.",
             why: format!("Computer {} is neither a member nor nearby.", node.short()),
-            next: "Check that it runs and is on the same network.",
+            next: "Check that Covey is running there, and that it is on the same network.",
         },
         ErrorCode::Unreachable { target } => Sentences {
             what: "Nothing was done.",
             why: format!("Covey cannot reach {target}."),
-            next: "Check that the machine is on, and that its firewall lets Covey through.",
+            next: "Check that the computer is on, and that its firewall lets Covey through.",
         },
         ErrorCode::DialFailed { reason } => Sentences {
             what: "No computer was found.",
@@ -318,12 +320,12 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             next: "Check the address, that Covey runs there, and that a firewall lets it through.",
         },
         ErrorCode::DataAtRisk { risks } => Sentences {
-            what: "The command was refused: data would be lost or stranded.",
+            what: "Covey refused, because data could be lost or left behind.",
             why: format!("{}.", risks.join(". ")),
             next: "Fix the cause first, or accept the risk.",
         },
         ErrorCode::CopyRejected { reason } => Sentences {
-            what: "The request about the copy has failed.",
+            what: "The request to copy the model failed.",
             why: sentence(reason),
             next: "Check both computers, and try again.",
         },
@@ -368,7 +370,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         },
         ErrorCode::PairingRejected { reason: Refusal::Member } => Sentences {
             what: "No join request was sent.",
-            why: "This computer is in a cluster with other members.".into(),
+            why: "This computer is in a cluster with other computers.".into(),
             next: "Leave that cluster first, or let the other computer join it.",
         },
         ErrorCode::PairingRejected { reason } => Sentences {
@@ -384,7 +386,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::PlacementFrozen => Sentences {
             what: "No agent was moved.",
             why: "Placement is frozen.".into(),
-            next: "Resume placement first.",
+            next: "Resume placement first, with `covey node unfreeze`.",
         },
         ErrorCode::HandOverIncomplete { agents } => {
             let agents: Vec<_> = agents.iter().map(ToString::to_string).collect();
@@ -403,8 +405,8 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
             next: "Connect the computer, and try again.",
         },
         ErrorCode::SharedNetwork => Sentences {
-            what: "The network remains a home.",
-            why: "Another member is in this network too.".into(),
+            what: "The network is still marked as home.",
+            why: "Another computer of your cluster is on this network too.".into(),
             next: "Mark both computers as portable first.",
         },
         ErrorCode::NoOpenProblem => Sentences {
@@ -463,7 +465,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::UnknownSecret { name } => Sentences {
             what: "Nothing was changed.",
             why: format!("There is no secret {name} in this cluster."),
-            next: "Check the list of secrets; it may have been removed.",
+            next: "Check the name with `covey secret ls`.",
         },
         ErrorCode::TooManySecrets { max } => Sentences {
             what: "The secret was not set.",
@@ -478,7 +480,7 @@ pub(super) fn sentences(cause: &ErrorCode) -> Sentences {
         ErrorCode::Stopping => Sentences {
             what: "The command may not have been executed.",
             why: "Covey is stopping.".into(),
-            next: "Look at the present state on another computer before you try again.",
+            next: "Check the result on another computer before you try again.",
         },
     }
 }

@@ -56,8 +56,8 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
     let deadline = Instant::now() + wait;
     let mut new_events = store.subscribe_events();
     loop {
-        // Mark before reading, so that the wait below notices an event that is stored during the
-        // read.
+        // Reset the change signal before the read, not after it. Otherwise an event that is stored
+        // during the read could be missed by both the read and the wait below.
         new_events.mark_unchanged();
         let batch = store.follow_events(&position, limit).await?;
         if !batch.events.is_empty() || !batch.gaps.is_empty() {
@@ -65,7 +65,7 @@ pub(crate) async fn follow(control: &Control, request: FollowEvents) -> ApiResul
         }
 
         match timeout_at(deadline, new_events.changed()).await {
-            Ok(Ok(())) => {}
+            Ok(Ok(())) => {} // New events were stored, so read again.
             Ok(Err(_store_closed)) => return Err(ErrorCode::Stopping.into()),
             Err(_timed_out) => return Ok(followed_view(batch)),
         }

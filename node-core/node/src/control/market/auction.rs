@@ -33,7 +33,7 @@ use crate::{
 pub struct CreateAuction {
     /// Name of the kind, as listed by `auction.kinds`.
     pub kind: String,
-    /// Description of the lot, at most 256 bytes.
+    /// Description of what is being sold, at most 256 bytes.
     pub lot: String,
     /// Duration of the bidding, in milliseconds.
     pub duration_ms: u64,
@@ -63,13 +63,14 @@ pub struct AuctionOpened {
     pub auction: u64,
 }
 
-/// Places an open bid.
+/// Places a bid that everyone can see.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct BidInAuction {
     pub auction: u64,
     pub amount: Credits,
-    /// Bidding agent: runs on this node, and was started there; default: the requesting party.
+    /// Agent to bid for, which this node must have started and must be running; default: the
+    /// caller.
     #[ts(optional, as = "Option<String>")]
     pub agent: Option<Name>,
     /// Idempotency key: a repeated request returns the first response.
@@ -84,7 +85,8 @@ pub struct AcceptPrice {
     pub auction: u64,
     /// Maximum price: the price may change before the command is committed.
     pub max_price: Credits,
-    /// Buying agent: runs on this node, and was started there; default: the requesting party.
+    /// Agent to buy for, which this node must have started and must be running; default: the
+    /// caller.
     #[ts(optional, as = "Option<String>")]
     pub agent: Option<Name>,
     /// Idempotency key: a repeated request returns the first response.
@@ -100,7 +102,8 @@ pub struct CommitBid {
     pub auction: u64,
     /// Commitment, 64 hexadecimal digits.
     pub commitment: String,
-    /// Opening of the bid: this node keeps it secret, and reveals the bid automatically.
+    /// Amount and nonce of the bid. If given, this node keeps them secret and reveals them when
+    /// due.
     pub opening: Option<BidOpening>,
     /// Idempotency key: a repeated request returns the first response.
     pub key: Option<String>,
@@ -125,14 +128,15 @@ pub struct BidTaken {
     pub outcome: OfferTaken,
 }
 
-/// Ends the bidding before the deadline; sealed bids are then revealed. Reserved for the seller.
+/// Ends the bidding before the deadline; sealed bids are then revealed. Only the seller may do
+/// this.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct CloseAuction {
     pub auction: u64,
 }
 
-/// Cancels an auction without a sale, before sealed bids are revealed. Reserved for the seller.
+/// Cancels an auction without a sale, before sealed bids are revealed. Only the seller may do this.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct CancelAuction {
@@ -198,13 +202,13 @@ pub(crate) async fn create(caller: &Caller, request: CreateAuction) -> ApiResult
 pub(crate) async fn bid(caller: &Caller, request: BidInAuction) -> ApiResult<BidTaken> {
     let BidInAuction { auction, amount, agent, key } = request;
     let party = bidder(caller, agent).await?;
-    offer(caller, &party, auction, AuctionOffer::Bid(amount), key).await
+    submit_offer(caller, &party, auction, AuctionOffer::Bid(amount), key).await
 }
 
 pub(crate) async fn accept(caller: &Caller, request: AcceptPrice) -> ApiResult<BidTaken> {
     let AcceptPrice { auction, max_price, agent, key } = request;
     let party = bidder(caller, agent).await?;
-    offer(caller, &party, auction, AuctionOffer::Accept(max_price), key).await
+    submit_offer(caller, &party, auction, AuctionOffer::Accept(max_price), key).await
 }
 
 /// Submits a sealed bid, and stores its opening. The node reveals sealed bids of its user; agents
@@ -218,7 +222,8 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
 
     let bid_commitment = parse_hex("commitment", &request.commitment)?;
     if let Some(BidOpening { amount, nonce }) = &opening {
-        // A bid that cannot be revealed would cost the bidder the deposit.
+        // An opening that does not match the commitment would be rejected when it is revealed, and
+        // the bidder would lose the deposit. Catch that mistake before the bid is placed.
         let account = Account::Owner(caller.market.node());
         let nonce = parse_hex("nonce", nonce)?;
         if commitment(auction, &account, *amount, &nonce) != bid_commitment {
@@ -236,11 +241,11 @@ pub(crate) async fn commit(caller: &Caller, request: CommitBid) -> ApiResult<Bid
 pub(crate) async fn reveal(caller: &Caller, request: RevealBid) -> ApiResult<BidTaken> {
     let RevealBid { auction, amount, nonce, key } = request;
     let nonce = parse_hex("nonce", &nonce)?;
-    offer(caller, &caller.party, auction, AuctionOffer::Reveal { amount, nonce }, key).await
+    submit_offer(caller, &caller.party, auction, AuctionOffer::Reveal { amount, nonce }, key).await
 }
 
 /// Submits an offer of `party`: a bid, the acceptance of a price, or the opening of a sealed bid.
-async fn offer(
+async fn submit_offer(
     caller: &Caller,
     party: &TradingParty,
     auction: u64,
@@ -254,7 +259,7 @@ async fn offer(
 /// Returns the party that bids: the caller, or an agent that the user of this node started.
 async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty> {
     if agent.is_none() || caller.agent().is_some() {
-        // Fails if a calling agent names another agent.
+        // The caller bids for itself. This check fails if an agent tries to bid as another agent.
         caller.acting_name(agent)?;
         return Ok(caller.party.clone());
     }
@@ -274,14 +279,16 @@ async fn bidder(caller: &Caller, agent: Option<Name>) -> ApiResult<TradingParty>
 
 pub(crate) async fn close(caller: &Caller, request: CloseAuction) -> ApiResult<AuctionPhaseNow> {
     let command = AuctionCommand::Close { auction: request.auction, seller: caller.party.party() };
-    let response = caller.market.propose(command, None).await?;
+    let idempotency_key = None;
+    let response = caller.market.propose(command, idempotency_key).await?;
     to_phase_reply(&response)
 }
 
 pub(crate) async fn cancel(caller: &Caller, request: CancelAuction) -> ApiResult<AuctionPhaseNow> {
     let CancelAuction { auction, reason } = request;
     let command = AuctionCommand::Cancel { auction, seller: caller.party.party(), reason };
-    let response = caller.market.propose(command, None).await?;
+    let idempotency_key = None;
+    let response = caller.market.propose(command, idempotency_key).await?;
     to_phase_reply(&response)
 }
 
@@ -296,7 +303,10 @@ pub(crate) async fn list(caller: &Caller, request: ListAuctions) -> ApiResult<Ve
         .read(freshness(request.stale), |market_state, clock| {
             let open = market_state.auctions().open().rev();
             let closed = market_state.auctions().closed().rev().take(limit);
-            open.chain(closed).map(|(number, auction)| auction.view(number, clock, false)).collect()
+            let with_details = false;
+            open.chain(closed)
+                .map(|(number, auction)| auction.view(number, clock, with_details))
+                .collect()
         })
         .await?;
     Ok(views)
@@ -307,7 +317,11 @@ pub(crate) async fn get(caller: &Caller, request: GetAuction) -> ApiResult<Aucti
     let view = caller
         .market
         .read(freshness(stale), |market_state, clock| {
-            market_state.auctions().get(auction).map(|entry| entry.view(auction, clock, true))
+            let with_details = true;
+            market_state
+                .auctions()
+                .get(auction)
+                .map(|entry| entry.view(auction, clock, with_details))
         })
         .await?;
 

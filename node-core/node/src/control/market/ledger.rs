@@ -62,7 +62,7 @@ pub struct IssueCredits {
     pub key: Option<String>,
 }
 
-/// Transfers credits of the requesting party.
+/// Transfers credits from the caller's account.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct TransferCredits {
@@ -75,8 +75,8 @@ pub struct TransferCredits {
     pub key: Option<String>,
 }
 
-/// Holds credits of the requesting party in escrow for another account, which may capture them
-/// until the hold expires.
+/// Sets some of the caller's credits aside for another account, which may capture them until the
+/// hold expires.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct HoldCredits {
@@ -98,7 +98,7 @@ pub struct CreditsHeld {
     pub hold: u64,
 }
 
-/// Takes credits from a hold whose beneficiary is the requesting party; the rest is returned.
+/// Collects credits that were set aside for the caller; the rest goes back to the payer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -110,7 +110,7 @@ pub struct CaptureHold {
     pub key: Option<String>,
 }
 
-/// Gives up a hold whose beneficiary is the requesting party; the credits are returned.
+/// Declines credits that were set aside for the caller; they go back to the payer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct ReleaseHold {
@@ -134,7 +134,8 @@ pub struct ExportLedger {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 pub struct GetCosts {
-    /// Time back from now in seconds: default 86,400. The cluster retains the newest 20,000 postings.
+    /// Time back from now in seconds: default 86,400. The cluster retains the newest 20,000
+    /// postings.
     #[ts(optional)]
     pub span_s: Option<u32>,
     /// Allows a stale read from the local replica, without a quorum; default `false`.
@@ -161,8 +162,10 @@ pub(crate) async fn accounts(
 }
 
 pub(crate) async fn statement(caller: &Caller, request: GetStatement) -> ApiResult<Statement> {
+    const DEFAULT_POSTINGS: u32 = 100;
+
     let GetStatement { account, limit, stale } = request;
-    let limit = usize::try_from(limit.unwrap_or(100)).unwrap_or(usize::MAX);
+    let limit = usize::try_from(limit.unwrap_or(DEFAULT_POSTINGS)).unwrap_or(usize::MAX);
 
     let market = &caller.market;
     let statement = market
@@ -206,7 +209,9 @@ pub(crate) async fn capture(caller: &Caller, request: CaptureHold) -> ApiResult<
 
 pub(crate) async fn release(caller: &Caller, request: ReleaseHold) -> ApiResult<PostingMade> {
     let by = caller.party.party();
-    propose_posting(caller, LedgerCommand::Release { hold: request.hold, by }, None).await
+    let idempotency_key = None;
+    propose_posting(caller, LedgerCommand::Release { hold: request.hold, by }, idempotency_key)
+        .await
 }
 
 pub(crate) async fn holds(control: &Control, _: ListHolds) -> ApiResult<Vec<CreditHoldView>> {
@@ -227,10 +232,11 @@ pub(crate) async fn export(
     control: &Control,
     request: ExportLedger,
 ) -> ApiResult<Vec<PostingView>> {
+    const DEFAULT_POSTINGS: u32 = 1_000;
     /// Maximum number of postings: about a megabyte of JSON.
     const MAX_POSTINGS: u32 = 5_000;
 
-    let limit = request.limit.unwrap_or(1_000).min(MAX_POSTINGS);
+    let limit = request.limit.unwrap_or(DEFAULT_POSTINGS).min(MAX_POSTINGS);
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
 
     let market = &control.caller.market;
@@ -275,12 +281,13 @@ async fn propose_posting(
     Ok(PostingMade { posting })
 }
 
-/// Passes the credits, holds and auctions of an agent to its owner. Proposes nothing if the agent has
-/// none.
+/// Closes an agent's account, and hands its credits, holds and auctions to the agent's owner. If
+/// the agent has none of these, nothing is written to the Raft log, so no quorum is needed.
 pub(crate) async fn close_account(control: &Control, agent: &Name, owner: NodeId) -> ApiResult<()> {
     if has_stake(control, &Account::Agent(agent.clone())).await? {
         let command = MarketCommand::Close { agent: agent.clone(), owner };
-        control.caller.market.propose(command, None).await?;
+        let idempotency_key = None;
+        control.caller.market.propose(command, idempotency_key).await?;
     }
     Ok(())
 }
@@ -297,6 +304,6 @@ async fn has_stake(control: &Control, account: &Account) -> ApiResult<bool> {
         }
     }
 
-    // A node outside any Raft group has no ledger.
+    // Even the local read failed, so this node is in no Raft group and has no ledger.
     Ok(false)
 }

@@ -1,8 +1,8 @@
 //! Commands about reservations and allowances.
 //!
 //! A *reservation* sets a computer or a model aside for one user, its *holder*, for a span of time.
-//! It is free unless two users want the same time, in which case an auction decides. An *allowance*
-//! issues credits to a user at regular intervals, so that the user can bid in these auctions.
+//! It costs nothing unless two users want the same time, in which case an auction decides. An
+//! *allowance* issues credits to a user at regular intervals, to bid with in these auctions.
 
 use std::time::Duration;
 
@@ -37,11 +37,11 @@ use crate::{
         dispatch::{freshness, unexpected},
         requests::requests_with,
     },
-    serve::reservations::{active_reservations, describe, held_by_other, local_zone, target_name},
+    serve::reservations::{active_reservations, describe, held_by_other, target_name},
 };
 
-/// Reserves a computer or a model for this node's user. Time that nobody holds is free; time that
-/// another user got for free goes to an auction.
+/// Reserves a computer or a model for this node's user. Unreserved time costs nothing. If another
+/// user has reserved the time without paying for it, it is auctioned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -52,12 +52,12 @@ pub struct Reserve {
     pub start: Option<String>,
     /// Length, in milliseconds.
     pub length_ms: u64,
-    /// Bid for time that another user holds, by default the lowest; also the limit up to which
-    /// later rivals are outbid automatically.
+    /// Credits to bid if another user holds the time; default: the lowest possible bid. If someone
+    /// else wants the time later, Covey outbids them automatically up to this amount.
     pub bid: Option<Credits>,
 }
 
-/// State of the requested span.
+/// Result of [`Reserve`]: which parts of the requested time are reserved, and which are auctioned.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Reserved {
     /// Reservations of this node's user in the span.
@@ -82,7 +82,7 @@ requests_with! {
         #[ts(optional, as = "Option<bool>")]
         pub stale: bool,
     }
-    /// Lists the present, future and recently ended reservations by their start.
+/// Lists the current, future and recently ended reservations, ordered by their start.
     ListReservations
     /// Lists the allowances.
     ListAllowances
@@ -111,7 +111,8 @@ pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Re
         None => None,
     };
 
-    // A model is not checked: it may be on a computer that is off now.
+    // A computer must be a member. We don't check that a model exists, because it may be on a
+    // computer that is switched off now.
     let members = control.caller.read(Node::nodes).await?;
     if let ReservationTarget::Computer(node) = target
         && !members.iter().any(|member| member.id == node)
@@ -119,6 +120,7 @@ pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Re
         return Err(ErrorCode::UnknownNode { node }.into());
     }
 
+    // `lot` is the description under which the time is sold if it comes to an auction.
     let lot = format!("Time on {}", target_name(&target, &members));
     let length = Duration::from_millis(length_ms);
     let request = ReservationRequest { target, start, length, lot, bid };
@@ -155,7 +157,8 @@ fn reserved_view(
     }
     for &number in auctions {
         if let Some(auction) = market_state.auctions().get(number) {
-            reserved.auctions.push(auction.view(number, raft_clock, false));
+            let with_details = false;
+            reserved.auctions.push(auction.view(number, raft_clock, with_details));
         }
     }
 
@@ -167,13 +170,14 @@ pub(crate) async fn release_reservation(
     request: ReleaseReservation,
 ) -> ApiResult<()> {
     let ReleaseReservation { reservation } = request;
-    let holder = find(control, reservation).await?.map(|view| view.holder);
+    let holder = find_reservation(control, reservation).await?.map(|view| view.holder);
     let holder_has_left = control
         .caller
         .read(move |node| holder.is_some_and(|holder| node.role_of(holder).is_none()))
         .await?;
 
-    // Only the holder can release a reservation, which a former member can no longer do.
+    // Normally only the holder may release a reservation. A holder who has left the cluster can't,
+    // and the time would stay blocked, so others may cancel such a reservation.
     let command = if holder_has_left {
         ReservationCommand::Cancel { reservation }
     } else {
@@ -183,8 +187,11 @@ pub(crate) async fn release_reservation(
     Ok(())
 }
 
-/// Fails if this node's user directs an agent to computers that others have reserved: by `pin`, or
-/// by the labels of `placement`. An agent that is there already may be changed.
+/// Fails if an agent could only run on computers that other users have reserved.
+///
+/// This concerns agents that are restricted to certain computers, either to the node `pin` or by
+/// the labels and capabilities in `placement`. An agent that is already on one of these computers
+/// passes the check, so that it can still be edited during the reservation.
 pub(crate) async fn check_unreserved(
     control: &Control,
     agent: &Name,
@@ -193,8 +200,8 @@ pub(crate) async fn check_unreserved(
 ) -> ApiResult<()> {
     let consensus = &control.node.parts.consensus;
     let Placement { labels, capabilities, .. } = placement;
-    let is_directed = pin.is_some() || !labels.is_empty() || !capabilities.is_empty();
-    if !is_directed || active_reservations(consensus).is_empty() {
+    let is_restricted = pin.is_some() || !labels.is_empty() || !capabilities.is_empty();
+    if !is_restricted || active_reservations(consensus).is_empty() {
         return Ok(());
     }
 
@@ -240,7 +247,9 @@ pub(crate) async fn reservations(
 pub(crate) async fn set_allowance(control: &Control, request: SetAllowance) -> ApiResult<()> {
     let SetAllowance { to, amount, interval_ms } = request;
     let interval = Duration::from_millis(interval_ms);
-    control.caller.market.propose(AllowanceCommand::Set { to, amount, interval }, None).await?;
+    let command = AllowanceCommand::Set { to, amount, interval };
+    let idempotency_key = None;
+    control.caller.market.propose(command, idempotency_key).await?;
     Ok(())
 }
 
@@ -266,12 +275,14 @@ pub(crate) async fn allowances(
 
 /// Proposes a command. If a reservation stands in its way, the error names the holder.
 async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<MarketResponse> {
-    let result = control.caller.market.propose(command, None).await;
+    let idempotency_key = None;
+    let result = control.caller.market.propose(command, idempotency_key).await;
 
     if let Err(ProposeError::Refused(ApplyError::Market(error))) = &result
         && let MarketError::Reservation(error) = error
         && let Some(number) = error.obstacle()
-        && let Some(ReservationView { terms, holder, .. }) = find(control, number).await?
+        && let Some(ReservationView { terms, holder, .. }) =
+            find_reservation(control, number).await?
     {
         let obstacle = ActiveReservation { target: terms.target, holder, end: terms.end };
         let members = control.caller.read(Node::nodes).await?;
@@ -282,7 +293,7 @@ async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<Ma
     Ok(result?)
 }
 
-async fn find(control: &Control, number: u64) -> ApiResult<Option<ReservationView>> {
+async fn find_reservation(control: &Control, number: u64) -> ApiResult<Option<ReservationView>> {
     let market = &control.caller.market;
     let view = market
         .read(Freshness::Linearizable, |market_state, _| {

@@ -1,7 +1,8 @@
 //! Publish and subscribe: a message on a topic reaches all subscribed agents.
 //!
-//! A topic is a group in the namespace `topic`. A subscription ends with the agent instance; a
-//! restarted agent must subscribe again.
+//! Each topic is a group in the name registry: the subscribers of `news` are the members of the
+//! group `topic/news`. A subscription ends when the agent stops, so a restarted agent must
+//! subscribe again.
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use ts_rs::TS;
 
-use super::{TargetOutcome, call_timeout, json, send};
+use super::{TargetOutcome, call_timeout, json, send_to_all};
 use crate::{
     control::{ApiResult, ErrorCode, caller::Caller},
     rpc::RpcCall,
@@ -34,7 +35,7 @@ pub struct Publish {
     /// Timeout for delivery to the subscribers' mailboxes, in milliseconds: default
     /// `calls.timeout`, at most 600,000.
     pub timeout_ms: Option<u64>,
-    /// Caller to whose rate limits the message counts; default `operator`.
+    /// Name under which the message is counted for rate limits; default `operator`.
     pub session: Option<Name>,
 }
 
@@ -43,7 +44,7 @@ pub struct Publish {
 pub struct Published {
     /// Number of subscribers whose mailbox received the message.
     pub delivered: u32,
-    /// Subscribers without the message, with the reasons.
+    /// Subscribers that did not receive the message, with the reasons.
     pub failed: Vec<TargetOutcome>,
 }
 
@@ -82,7 +83,7 @@ pub(crate) async fn publish(caller: &Caller, request: Publish) -> ApiResult<Publ
 
     let params = notification_params(&topic, &body, caller.name().as_ref());
     let method: Arc<str> = MESSAGE_METHOD.into();
-    let outcomes = send(messages, names, |name| {
+    let outcomes = send_to_all(messages, names, |name| {
         let call = RpcCall::new(name, Arc::clone(&method), params.clone(), timeout);
         RpcCall { actor: actor.clone(), expects_response: false, trace: caller.trace, ..call }
     })

@@ -78,9 +78,11 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     let sources =
         if kind == MetricSubject::Node { SeriesSources::Node } else { SeriesSources::Agents };
 
+    // Unless the client has chosen metrics, include the agents' own, self-reported ones.
     let own = metrics.is_none();
     let request = HistoryRequest { sources, window, metrics: select_metrics(metrics, kind)?, own };
-    let histories = request.read(control, None).await?;
+    let only_member = None;
+    let histories = request.read(control, only_member).await?;
 
     let mut text = ExportText::new(format, window.step);
     for history in &histories {
@@ -93,8 +95,8 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     Ok(MetricsExport { version: MetricsExport::VERSION, text: text.finish(), silent })
 }
 
-/// Text of an export so far. JSON is written as text too, because a tree of values would take
-/// several times the memory.
+/// Export that is being written. JSON is appended to a string just like CSV, because building a
+/// `serde_json::Value` for the whole export would take several times the memory.
 enum ExportText {
     Csv(String),
     Json(String),
@@ -179,6 +181,7 @@ impl ExportText {
                     "max_time": max_time, "seconds": seconds, "total": total,
                 });
 
+                // Every element of the array but the first needs a comma before it.
                 if !text.ends_with('[') {
                     text.push(',');
                 }

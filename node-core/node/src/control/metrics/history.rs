@@ -18,7 +18,7 @@ use crate::{
     rpc::NodeRpc,
 };
 
-/// Maximum number of responses to one query: twice as many as the largest allowed query needs.
+/// Maximum number of pages read for one history: twice as many as the largest allowed query needs.
 const MAX_PAGES: usize = 64;
 
 /// Query for each member; see [`SeriesQuery`].
@@ -34,9 +34,10 @@ pub(super) struct HistoryRequest {
 pub(super) struct MemberHistory {
     pub(super) node: NodeId,
     pub(super) name: String,
-    /// Steps with measurements, oldest first; `None` without a reply and without a copy.
+    /// Steps with measurements, oldest first; `None` if neither the member nor a keeper supplied
+    /// them.
     steps: Option<Vec<MetricRecord>>,
-    /// End of the copy from which the steps were read.
+    /// If the steps came from a keeper, the time up to which its copy reaches.
     pub(super) copy_until: Option<Wall>,
 }
 
@@ -61,7 +62,8 @@ impl HistoryRequest {
     ///
     /// # Errors
     ///
-    /// [`ErrorCode::TooManyPoints`] if a node reports the limit; a bad value for an unknown member.
+    /// [`ErrorCode::TooManyPoints`] if a node finds the query too large, and
+    /// [`ErrorCode::BadValue`] if `only` is not a member.
     pub(super) async fn read(
         &self,
         control: &Control,
@@ -83,7 +85,7 @@ impl HistoryRequest {
         try_join_all(reads).await
     }
 
-    /// Reads one history. A member that has fallen silent is not asked, since that costs a timeout.
+    /// Reads the history of `member`, from the member itself or else from a keeper.
     async fn read_member(
         &self,
         rpc: &NodeRpc,
@@ -94,8 +96,10 @@ impl HistoryRequest {
         let mut history =
             MemberHistory { node, name: member.name.clone(), steps: None, copy_until: None };
 
+        // Don't ask a member that seems to be down, because we would only wait for the timeout.
         if member.this || matches!(member.state, NodeState::Alive | NodeState::Resuming) {
-            history.steps = self.read_pages(rpc, node, node).await?;
+            let read_from = node;
+            history.steps = self.read_pages(rpc, read_from, node).await?;
         }
         if history.steps.is_some() {
             return Ok(history);
@@ -110,18 +114,19 @@ impl HistoryRequest {
         Ok(history)
     }
 
-    /// Reads the history of `node` from `holder`; `None` if a response is missing.
+    /// Reads `node`'s history page by page from `read_from`, which is either that node or one of
+    /// its keepers. Returns `None` unless all pages arrive.
     async fn read_pages(
         &self,
         rpc: &NodeRpc,
-        holder: NodeId,
+        read_from: NodeId,
         node: NodeId,
     ) -> ApiResult<Option<Vec<MetricRecord>>> {
         let mut steps = Vec::new();
         let mut page_from = 0;
 
         for _ in 0..MAX_PAGES {
-            match rpc.query(holder, &MetricQuery::Series(self.query(node, page_from))).await {
+            match rpc.query(read_from, &MetricQuery::Series(self.query(node, page_from))).await {
                 Some(MetricResponse::Series { records, next }) => {
                     steps.extend(records);
                     let Some(next) = next else { return Ok(Some(steps)) };

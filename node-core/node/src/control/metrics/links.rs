@@ -4,7 +4,7 @@ use covey_types::NodeId;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, query_present};
+use super::{ApiResult, Control, query_live_members};
 use crate::{
     control::ListLinks,
     observe::inspect::{LinksQuery, MemberLink},
@@ -21,7 +21,7 @@ pub struct NodeLinks {
 /// Asks every member that is up for its links, and leaves out the members that do not respond.
 pub(crate) async fn links(control: &Control, _: ListLinks) -> ApiResult<Vec<NodeLinks>> {
     let mut rows = Vec::new();
-    for (node, response) in query_present(control, &LinksQuery).await? {
+    for (node, response) in query_live_members(control, &LinksQuery).await? {
         if let Some(links) = response {
             rows.push(NodeLinks { node, links });
         }

@@ -24,7 +24,7 @@ pub struct SeriesView {
     pub metric: Metric,
     /// Mean of each step.
     pub mean: Vec<Option<f32>>,
-    /// Maximum of each step. For several replicas, a lower bound.
+    /// Maximum of each step. For a sum of several replicas, the true maximum may be higher.
     pub max: Vec<Option<f32>>,
     /// Figures of the whole range; `None` without a measurement.
     pub summary: Option<SeriesSummary>,
@@ -33,13 +33,14 @@ pub struct SeriesView {
 /// Figures of a time range, which do not depend on the length of its steps.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, TS)]
 pub struct SeriesSummary {
-    /// Mean of the measured seconds. For a percentile, that of all responses in the range.
+    /// Mean over the measured seconds. For a percentile metric, the percentile over the whole
+    /// range.
     pub mean: f32,
     /// Number of measured seconds.
     pub seconds: u32,
     /// Number of events or bytes; `None` unless the metric is a rate.
     pub total: Option<f64>,
-    /// Highest second; `None` for a percentile.
+    /// Highest value of any single second; `None` for a percentile metric.
     pub peak: Option<SeriesPeak>,
 }
 
@@ -62,8 +63,9 @@ pub(super) struct SeriesSum {
     whole: ReplicaSummaries,
 }
 
-/// Summaries of one span by the number of the replica. A replica runs on one node after another,
-/// whereas different replicas run at the same time.
+/// Measurements in one span of time, kept apart by replica number because they combine in two ways.
+/// The records of one replica follow each other in time, even if it moved between nodes. Different
+/// replicas run at the same time, so their values add up.
 #[derive(Default)]
 struct ReplicaSummaries {
     by_replica: BTreeMap<u32, SourceSummary>,
@@ -89,15 +91,18 @@ impl SeriesSum {
 
             for (source, summary) in &record.sources {
                 let Some(replica) = replica_of(source) else { continue };
-                sum.steps.entry(record.at).or_default().add(replica, summary, 0);
-                sum.whole.add(replica, summary, record.at - window.from);
+                // A record covers exactly one step, so it begins where its step begins.
+                let offset_in_step = 0;
+                let offset_in_window = record.at - window.from;
+                sum.steps.entry(record.at).or_default().add(replica, summary, offset_in_step);
+                sum.whole.add(replica, summary, offset_in_window);
             }
         }
 
         sum
     }
 
-    /// Sums the steps of a single source.
+    /// Sums the steps of a single source, by treating it as replica 1 and ignoring all others.
     pub(super) fn of(
         window: MetricsWindow,
         records: &[MetricRecord],
@@ -129,7 +134,9 @@ impl SeriesSum {
     fn step_point(&self, start: u64, metric: Metric) -> Option<Point> {
         let mut point = self.steps.get(&start)?.point(metric)?;
 
-        // During a move, two nodes measure the same seconds, and only one counts each request.
+        // While an agent moves, the old and the new node both measure the same seconds, but each
+        // request is counted only once. The doubled seconds would make the rate look too low, so
+        // cap them.
         if metric.is_rate() {
             point.seconds = point.seconds.min(self.window.step);
         }

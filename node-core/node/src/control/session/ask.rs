@@ -16,8 +16,8 @@ use crate::{
     serve::models::{ModelFacts, can_chat},
 };
 
-/// Asks models the same question independently, on distinct computers where possible. The answer of
-/// more than half wins.
+/// Asks models the same question independently, on distinct computers where possible. An answer
+/// wins if more than half of the models give it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -26,13 +26,14 @@ pub struct AskModels {
     #[serde(default)]
     #[ts(optional, as = "Option<String>")]
     pub question: String,
-    /// Stored files with the question, in place of `question`; see `session.start`.
+    /// Id of an uploaded question, instead of `question`; see `session.start`.
     pub stored_question: Option<ContentId>,
     /// Models to ask in turn; default: one chat model of each computer, and no hosted API.
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<String>>")]
     pub models: Vec<String>,
-    /// Number of answers, at most 8; default: one for each of several `models`, and else 5.
+    /// Number of answers, at most 8. Default: one per model if several `models` are given,
+    /// otherwise 5.
     pub answers: Option<u8>,
     /// `true` waits for all answers, also once the majority is certain; default `false`.
     pub all: Option<bool>,
@@ -67,8 +68,11 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
         return Err(ErrorCode::BadArguments { reason }.into());
     }
 
-    let models =
-        if models.is_empty() { choose(candidates(&caller.session_client)) } else { models };
+    let models = if models.is_empty() {
+        choose_one_per_node(candidates(&caller.session_client))
+    } else {
+        models
+    };
     if models.is_empty() {
         let reason = "no computer of the cluster shares a model for chats".to_owned();
         return Err(ErrorCode::Unavailable { reason }.into());
@@ -76,6 +80,7 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
 
     // If there are more answers than models, the models take turns.
     let participants = models.iter().cycle().take(answers).map(|model| format!("{MODEL}{model}"));
+    // The protocol's option `early` ends the session as soon as the majority is certain.
     let early = if all == Some(true) { "no" } else { "yes" };
     let session = StartSession {
         protocol: "majority".to_owned(),
@@ -94,7 +99,7 @@ pub(crate) async fn ask_models(caller: &Caller, request: AskModels) -> ApiResult
 /// Returns the models of all reachable servers.
 fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
     let mut candidates = Vec::new();
-    for (model, (_, agents)) in sessions.models.list() {
+    for (model, (_created, agents)) in sessions.models.list() {
         for agent in &agents {
             let Some(instance) = sessions.agent_instance(agent) else { continue };
             let Some(standing) = sessions.models.standing(agent, &model) else { continue };
@@ -114,11 +119,11 @@ fn candidates(sessions: &SessionClient) -> Vec<ModelCandidate> {
 
 /// Returns one chat model for each computer, so that no computer has to load several. A loaded
 /// model is preferred, then a model that was used before, then the smallest.
-fn choose(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
+fn choose_one_per_node(mut candidates: Vec<ModelCandidate>) -> Vec<String> {
     candidates.retain(|candidate| !candidate.facts.is_hosted && can_chat(&candidate.model));
 
-    // If all models are reserved, they are asked anyway, because their refusals tell the user when
-    // the reservation ends.
+    // Skip models that are reserved for someone else. If that would leave none, ask them anyway:
+    // their refusals tell the user when the reservation ends.
     if candidates.iter().any(|candidate| !candidate.is_reserved) {
         candidates.retain(|candidate| !candidate.is_reserved);
     }
@@ -161,6 +166,6 @@ mod tests {
             is_reserved: model == "reserved",
         });
 
-        assert_eq!(choose(candidates.into()), ["qwen", "gemma"]);
+        assert_eq!(choose_one_per_node(candidates.into()), ["qwen", "gemma"]);
     }
 }

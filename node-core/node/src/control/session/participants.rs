@@ -10,11 +10,11 @@ use covey_types::{Name, NodeId};
 pub(super) const MODEL: &str = "model:";
 /// Prefix of a person.
 pub(super) const PERSON: &str = "person:";
-/// Stands for any operator, in place of a computer.
+/// `person:anyone` lets any operator answer, instead of the user of one computer.
 const ANYONE: &str = "anyone";
-/// Maximum length of the part of a name that comes from a model or a computer. The rest of a name
-/// is left for the namespace and a number.
-const MAX_STEM_LEN: usize = 48;
+/// Maximum length of a slug. It leaves room in a `Name` for a prefix such as `model/` and a suffix
+/// such as `.2`.
+const MAX_SLUG_LEN: usize = 48;
 
 /// Participant with the name that it has in the session.
 pub(super) struct NamedParticipant {
@@ -97,12 +97,13 @@ fn find_person<'a>(
     });
     match (matches.next(), matches.next()) {
         (Some((id, name)), None) => Ok((Some(*id), name.as_str())),
-        (Some(_), Some(_)) => Err(format!("several computers are called {computer}: state the id")),
+        (Some(_), Some(_)) => Err(format!("several computers are called {computer}: use the id")),
         (None, _) => Err(format!("no computer called {computer} may answer in sessions")),
     }
 }
 
-/// Converts the name of a model or a computer to the part of a name after the namespace.
+/// Simplifies the name of a model or a computer so that it is valid in a `Name`. For example,
+/// `library/Qwen3:8b` becomes `qwen3-8b`.
 fn slug(label: &str) -> String {
     let last_part = label.rsplit('/').next().unwrap_or_default();
     let slug: String = last_part
@@ -112,7 +113,7 @@ fn slug(label: &str) -> String {
             kept @ ('a'..='z' | '0'..='9' | '.' | '_') => kept,
             _ => '-',
         })
-        .take(MAX_STEM_LEN)
+        .take(MAX_SLUG_LEN)
         .collect();
 
     if slug.is_empty() { "unnamed".to_owned() } else { slug }

@@ -30,7 +30,8 @@ pub(super) struct LogFeed {
     tail: LogTail,
     /// Node that wrote the latest lines.
     source: Option<NodeId>,
-    /// Last sent error, until the log is readable again.
+    /// Error that was sent last, so that it is not repeated; cleared once the log is readable
+    /// again.
     last_error: Option<ApiError>,
     /// Time of the next read of the log.
     next_read_at: Instant,
@@ -54,7 +55,7 @@ struct NodePosition {
 
 impl LogFeed {
     /// Interval between reads of the log.
-    const LOG_INTERVAL: Duration = Duration::from_millis(250);
+    const POLL_INTERVAL: Duration = Duration::from_millis(250);
     /// Number of log lines in a snapshot.
     const LOG_LINES: u32 = 500;
 
@@ -68,7 +69,7 @@ impl LogFeed {
         loop {
             sleep_until(self.next_read_at).await;
             let lines = self.read(node).await;
-            self.next_read_at = Instant::now() + Self::LOG_INTERVAL;
+            self.next_read_at = Instant::now() + Self::POLL_INTERVAL;
 
             if let Some(frame) = self.frame(lines.map_err(log_error)) {
                 return frame;
@@ -78,9 +79,9 @@ impl LogFeed {
 
     /// Reads the latest lines from the agent's node.
     ///
-    /// The first read, and the first read after the agent has moved, collect the lines of all
-    /// nodes. The result then includes the last lines of the previous node, even if that node is
-    /// lost.
+    /// Usually only the agent's current node is asked. The first read, and the first read after the
+    /// agent has moved, ask all nodes instead. Logs are replicated, so this also finds the last
+    /// lines that the agent wrote on its previous node, even if that node is lost.
     async fn read(&mut self, node: &NodeHandle) -> Result<Vec<LogLine>, AgentCallError> {
         let mut source = None;
         if self.tail.has_sent_snapshot {
@@ -103,7 +104,8 @@ impl LogFeed {
             }
         }
 
-        let (lines, _) = node.logs(&self.name, Self::LOG_LINES, &LogFilter::default()).await?;
+        let (lines, _unresponsive_nodes) =
+            node.logs(&self.name, Self::LOG_LINES, &LogFilter::default()).await?;
         self.source = source.or_else(|| lines.last()?.node);
         Ok(lines)
     }
@@ -142,7 +144,7 @@ impl LogTail {
             let latest_time = match self.positions.get(&line.node) {
                 None => line.at,
                 Some(position) if position.is_unsent(line) => line.at.max(position.latest_time),
-                Some(_) => continue,
+                Some(_) => continue, // The subscriber has this line already.
             };
 
             self.positions.insert(line.node, NodePosition { last_sent: line.clone(), latest_time });

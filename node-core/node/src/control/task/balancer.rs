@@ -28,7 +28,7 @@ pub struct SetBalancer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "string")]
     pub queue: Option<Queue>,
-    /// New strategy; by default, the queue uses the strategy of all queues.
+    /// New strategy; if omitted, the queue goes back to the default strategy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strategy: Option<StrategyKind>,
 }
@@ -50,8 +50,8 @@ pub(crate) async fn preview(
     let burst = up_to("burst", burst.unwrap_or(DEFAULT_BURST), Tasks::MAX_BURST)?;
     let queue = super::queue(&capabilities)?;
 
-    // `None` stands for the current strategy.
-    let strategies = vec![None, Some(strategy)];
+    let current_strategy = None;
+    let strategies = vec![current_strategy, Some(strategy)];
     Ok(control.caller.task_client.preview(queue, strategies, burst).await?)
 }
 

@@ -216,7 +216,7 @@ async fn token_for_metrics_reads_only_the_documented_metrics() {
     let (status, page) = exchange(&endpoint, &head("GET /metrics"), "").await;
 
     assert!(status == 200 && page.contains("\ncovey_raft_term{node="), "{page}");
-    let guide = include_str!("../../../../../docs/monitor.md");
+    let guide = include_str!("../../../../../docs/reference/metrics.md");
     for name in page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()) {
         assert!(guide.contains(&format!("`{name}`")), "{name}");
     }

@@ -123,7 +123,9 @@ impl Market {
         read: impl FnOnce(&ClusterState, u64) -> T,
     ) -> Result<T, ProposeError> {
         let clock = self.primitives.wait_for_group().await?.raft_clock();
-        let (value, _) = self
+        // The state may get a newer entry while we wait for the read. Use the later of the two
+        // times, so that `read` never sees a clock that is behind the state.
+        let (value, _revision) = self
             .primitives
             .read_all(freshness, |state: &ClusterState| read(state, clock.max(state.clock())))
             .await?;
@@ -134,7 +136,7 @@ impl Market {
     pub(super) fn read_local<T>(&self, read: impl FnOnce(&MarketState, u64) -> T) -> Option<T> {
         let group = self.primitives.group().ok()?;
         let clock = group.raft_clock();
-        let (value, _) =
+        let (value, _revision) =
             group.read_local(|state| read(state.market_state(), clock.max(state.clock())));
         Some(value)
     }
@@ -148,7 +150,8 @@ impl Market {
         self.primitives.group().ok().map(|group| group.cluster())
     }
 
-    /// Begins the default allowance of this node's user, unless that user ever had one.
+    /// Gives this node's user the default allowance, a regular income of credits to bid with. Does
+    /// nothing if the user has ever had an allowance.
     pub(crate) async fn begin_allowance(&self) -> Result<(), ProposeError> {
         let account = Account::Owner(self.node());
         let has_allowance = self
@@ -156,12 +159,13 @@ impl Market {
             .unwrap_or(false);
 
         if !has_allowance {
-            self.propose(AllowanceCommand::Begin, None).await?;
+            let idempotency_key = None;
+            self.propose(AllowanceCommand::Begin, idempotency_key).await?;
         }
         Ok(())
     }
 
-    /// Makes an offer.
+    /// Submits an offer of `party`, such as a bid, to auction `number`.
     ///
     /// # Errors
     ///
@@ -176,6 +180,7 @@ impl Market {
     ) -> Result<OfferTaken, ExchangeError> {
         self.check_offer(party, number, &offer)?;
         if *party == TradingParty::Owner {
+            // A user who bids for the first time has no credits yet.
             self.begin_allowance().await?;
         }
 
@@ -187,11 +192,13 @@ impl Market {
             return Err(ProposeError::Unknown.into());
         };
 
+        // There is one result for each offer, and we sent a single offer.
         let result = results.pop().ok_or(ProposeError::Unknown)?;
         Ok(result?)
     }
 
-    /// Commits to a sealed bid, after storing its opening, if given.
+    /// Places a sealed bid. If its `opening` (the amount and nonce) is given, this node stores it,
+    /// and reveals the bid later.
     pub(crate) async fn commit(
         &self,
         party: &TradingParty,
@@ -200,7 +207,8 @@ impl Market {
         opening: Option<BidOpening>,
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, ExchangeError> {
-        // The opening is stored first, because a bid cannot be revealed without it.
+        // Store the opening first. If we crashed after placing the bid, we could otherwise never
+        // reveal it.
         if let Some(opening) = opening {
             let cluster = self.cluster().ok_or(ProposeError::NoLeader)?;
             self.sealed_bids.store(cluster, number, &commitment, &opening).await?;
@@ -228,7 +236,8 @@ impl Market {
                 return Some(auction::AuctionError::NotCapable { account, capability });
             }
 
-            // Even a refused proposal would show the amount of a sealed bid to other nodes.
+            // The state machine would refuse an early reveal too, but by then the proposal would
+            // have shown the secret amount to the other nodes.
             let is_open = auction.phase == auction::AuctionPhase::Open;
             let is_reveal = matches!(offer, AuctionOffer::Reveal { .. });
             if is_open && is_reveal {
@@ -238,6 +247,7 @@ impl Market {
             None
         });
 
+        // If there is no local replica, or it doesn't know the auction, the offer is let through.
         match rejection.flatten() {
             Some(error) => Err(error.into()),
             None => Ok(()),

@@ -1,8 +1,9 @@
 //! Reports whether the targets of reservations are available.
 //!
 //! A reservation gives one user, its *holder*, a target such as a computer for a span of time. The
-//! replicated state cannot observe the target, so it plans the times at which it needs a report.
-//! Each report comes from the *steward* of the reservation, a live member chosen by hashing.
+//! Raft state machine needs to know whether the holder can really use the target, but can't see
+//! that itself. So it lists the times at which it wants a report, and this task proposes the
+//! reports. Only a reservation's *steward* reports on it: one live member, chosen by hashing.
 
 use std::time::Duration;
 
@@ -23,10 +24,11 @@ use crate::{
     serve::gateway::Gateway,
 };
 
-/// Pause after a round of reports, in which this node applies them, or the Raft group recovers.
+/// Pause after sending reports. It gives this node time to apply them, so that they are not sent
+/// twice, and is also the retry delay if they failed.
 const REPORT_PAUSE: Duration = Duration::from_millis(250);
-/// Maximum time between two checks while a report is planned. The wall clock may jump, and a timer
-/// does not run while its computer sleeps.
+/// Maximum time between two checks while a report is planned. One long timer could miss the
+/// planned time, because the wall clock may jump and timers stop while the computer sleeps.
 const MAX_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Delay that batches further changes into one check.
 const BATCH_DELAY: Duration = Duration::from_millis(50);
@@ -69,7 +71,9 @@ async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -
 
         let is_available = is_available(base, stewardship, gateway, view).await;
         let report = ReservationCommand::Report { reservation: view.reservation, is_available };
-        if let Err(error) = stewardship.propose(MarketCommand::from(report), None).await {
+        let idempotency_key = None;
+        if let Err(error) = stewardship.propose(MarketCommand::from(report), idempotency_key).await
+        {
             tracing::debug!(reservation = view.reservation, %error, "report was not committed");
         }
     }
@@ -90,6 +94,7 @@ async fn is_available(
 ) -> bool {
     let target = &view.terms.target;
     let ReservationTarget::Computer(id) = *target else {
+        // The target is a model, and the gateway knows whether a server has it.
         return gateway.serves_holder(target, &Account::Owner(view.holder));
     };
     if !stewardship.can_run_programs(id) {

@@ -1,10 +1,11 @@
-//! Steward of auctions and holds: proposes reveal phases, auction ends and hold releases at their
-//! deadlines.
+//! Acts on the market's deadlines: starts reveal phases, ends auctions, and releases expired holds.
 //!
-//! A *hold* is an amount of credits reserved for one purpose, and the *steward* of an auction or a
-//! hold is the live member that hashing selects for it. The steward is stateless: deadlines are
-//! read from the replicated state, which also decides whether a deadline has passed. A successor
-//! therefore continues after a failure, and concurrent stewards repeat no action.
+//! A *hold* is an amount of credits set aside for one purpose. This task runs on every node, but
+//! each auction or hold is handled only by its *steward*, the live member that hashing selects.
+//!
+//! The task keeps no state, and reads the deadlines from the Raft state machine. If a steward
+//! fails, the next one can therefore simply carry on. If two nodes both believe that they are the
+//! steward, the state machine refuses the second proposal.
 
 use std::time::Duration;
 
@@ -64,7 +65,7 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
     let failed = stream::iter(own_actions)
         .map(|(_, command)| propose(stewardship, command))
         .buffer_unordered(MAX_CONCURRENT)
-        .any(|is_settled| async move { !is_settled })
+        .any(|is_done| async move { !is_done })
         .await;
     if failed {
         return RETRY_DELAY;
@@ -77,7 +78,8 @@ async fn propose_due(stewardship: &Stewardship) -> Duration {
 /// Proposes a due command. Returns `false` if the proposal must be repeated.
 async fn propose(stewardship: &Stewardship, command: MarketCommand) -> bool {
     let description = format!("{command:?}");
-    match stewardship.propose(Proposal::Market(command), None).await {
+    let idempotency_key = None;
+    match stewardship.propose(Proposal::Market(command), idempotency_key).await {
         Ok(_) => true,
         Err(ProposeError::Refused(ApplyError::Market(refused))) => {
             tracing::debug!(act = description, %refused, "due command was rejected");

@@ -35,13 +35,13 @@ use crate::{
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Steward task of a session.
-struct SessionJob {
+struct StewardTask {
     /// Revision of the last change of the session; an update wakes the task.
     step: watch::Sender<u64>,
     task: AbortHandle,
 }
 
-/// Long subject of a running session, which is kept outside the Raft log.
+/// Where to fetch a session's subject, the text under discussion, if it is too long for the log.
 struct SubjectSource {
     session: u64,
     content: ContentId,
@@ -62,7 +62,7 @@ async fn follow(stewardship: Stewardship, services: SessionServices) {
     let mut follower = SessionFollower {
         stewardship,
         services,
-        jobs: BTreeMap::new(),
+        stewards: BTreeMap::new(),
         copied: BTreeSet::new(),
         tasks: JoinSet::new(),
         group: None,
@@ -75,6 +75,7 @@ async fn follow(stewardship: Stewardship, services: SessionServices) {
 
         let changed = follower.stewardship.changed();
         let is_node_running = if follower.has_running_sessions {
+            // A timeout only means that it is time for the next check.
             timeout(CHECK_INTERVAL, changed).await.unwrap_or(true)
         } else {
             changed.await
@@ -90,12 +91,12 @@ struct SessionFollower {
     stewardship: Stewardship,
     services: SessionServices,
     /// Steward tasks of this node, by the id of their session.
-    jobs: BTreeMap<u64, SessionJob>,
+    stewards: BTreeMap<u64, StewardTask>,
     /// Running sessions whose stored subject this node has begun to copy.
     copied: BTreeSet<u64>,
-    /// Owner of the tasks in `jobs`, and of the copies.
+    /// Owner of the steward tasks, and of the tasks that copy subjects.
     tasks: JoinSet<()>,
-    /// Raft group with which the tasks in `jobs` were started.
+    /// Raft group with which the tasks in `stewards` were started.
     group: Option<Arc<RaftGroup>>,
     /// Revision of the sessions at the last stewardship check, and the time of that check.
     last_check: Option<(u64, Instant)>,
@@ -110,7 +111,8 @@ impl SessionFollower {
 
         let group = self.stewardship.group();
         if group.as_ref().map(Arc::as_ptr) != self.group.as_ref().map(Arc::as_ptr) {
-            // The tasks would keep proposing to the former group.
+            // The Raft group was replaced, for example by a forced recovery. The tasks would keep
+            // proposing to the old group, so stop them, and forget what we read from it.
             self.abort_all();
             self.last_check = None;
             self.has_running_sessions = false;
@@ -118,6 +120,7 @@ impl SessionFollower {
         }
         let Some(group) = self.group.clone() else { return };
 
+        // Skip the check if no session has changed and the last check was only a moment ago.
         let (revision, _) = group.read_local(|state| state.sessions().revision());
         if let Some((checked_revision, checked_at)) = self.last_check
             && checked_revision == revision
@@ -130,8 +133,8 @@ impl SessionFollower {
         let (running, _): (BTreeMap<u64, u64>, _) = group.read_local(|state| {
             state.sessions().iter_running().map(|session| (session.id, session.step)).collect()
         });
-        self.wake_or_stop_jobs(&running, revision);
-        self.start_jobs(&group, &running);
+        self.wake_or_stop_stewards(&running, revision);
+        self.start_stewards(&group, &running);
         self.has_running_sessions = !running.is_empty();
 
         self.copied.retain(|id| running.contains_key(id));
@@ -140,28 +143,28 @@ impl SessionFollower {
 
     /// Wakes the tasks whose session has changed, and aborts those whose session has another
     /// steward now. `running` maps each running session to the revision of its last change.
-    fn wake_or_stop_jobs(&mut self, running: &BTreeMap<u64, u64>, revision: u64) {
-        self.jobs.retain(|id, job| {
-            // The task of a finished session is woken too, and keeps running until it has notified
-            // the participants.
+    fn wake_or_stop_stewards(&mut self, running: &BTreeMap<u64, u64>, revision: u64) {
+        self.stewards.retain(|id, steward| {
+            // A session that has ended is not in `running`. Its task still has to notify the
+            // participants, so wake it with the current revision instead of aborting it.
             let step = running.get(id).copied().unwrap_or(revision);
-            job.step.send_if_modified(|last_step| std::mem::replace(last_step, step) != step);
+            steward.step.send_if_modified(|last_step| std::mem::replace(last_step, step) != step);
 
             if running.contains_key(id) && !self.stewardship.is_steward(&Session::steward_key(*id))
             {
                 tracing::debug!(session = *id, "this node is no longer the steward of a session");
-                job.task.abort();
+                steward.task.abort();
                 return false;
             }
 
-            !job.task.is_finished()
+            !steward.task.is_finished()
         });
     }
 
     /// Starts the missing tasks of the `running` sessions whose steward is this node.
-    fn start_jobs(&mut self, group: &Arc<RaftGroup>, running: &BTreeMap<u64, u64>) {
+    fn start_stewards(&mut self, group: &Arc<RaftGroup>, running: &BTreeMap<u64, u64>) {
         for (&id, &step) in running {
-            if self.jobs.contains_key(&id)
+            if self.stewards.contains_key(&id)
                 || !self.stewardship.is_steward(&Session::steward_key(id))
             {
                 continue;
@@ -171,17 +174,19 @@ impl SessionFollower {
             let context =
                 SessionContext { group: Arc::clone(group), services: self.services.clone(), id };
             let task = self.tasks.spawn(run_session(context, changes));
-            self.jobs.insert(id, SessionJob { step: sender, task });
+            self.stewards.insert(id, StewardTask { step: sender, task });
         }
     }
 
-    /// Copies the stored subjects of running sessions, since any worker may become their steward.
+    /// Fetches the long subjects of all running sessions to this node. If a session's steward
+    /// fails, this node may have to take over, and by then the node with the subject may be gone.
     fn copy_subjects(&mut self, group: &RaftGroup) {
         let (subjects, _): (Vec<_>, _) = group.read_local(|state| {
             state.sessions().iter_running().filter_map(subject_source).collect()
         });
 
         for SubjectSource { session, content: id, origin } in subjects {
+            // An observer may not call agents, so it never needs the subject.
             if self.services.rpc.may_call() && self.copied.insert(session) {
                 self.tasks.spawn(subject::replicate(self.services.content.clone(), id, origin));
             }
@@ -189,8 +194,8 @@ impl SessionFollower {
     }
 
     fn abort_all(&mut self) {
-        for job in std::mem::take(&mut self.jobs).into_values() {
-            job.task.abort();
+        for steward in std::mem::take(&mut self.stewards).into_values() {
+            steward.task.abort();
         }
     }
 }
@@ -201,6 +206,6 @@ fn subject_source(session: &Session) -> Option<SubjectSource> {
 }
 
 /// Pauses before a retry.
-pub(super) async fn pause() {
+pub(super) async fn pause_before_retry() {
     sleep(Duration::from_millis(100)).await;
 }

@@ -1,8 +1,10 @@
 //! Asks a language model for its response in one round of a session.
 //!
-//! Most servers refuse a prompt that exceeds their context. Ollama drops a part of it, and reports
-//! that only by the number of tokens. An answer to such a prompt must not count, so a suspicious
-//! number is checked by a second, longer chat, whose count is higher only if the prompt fits.
+//! Most servers refuse a prompt that exceeds the model's context. Ollama instead cuts the prompt
+//! silently, and the only sign of that is the token count in its reply. A model that has seen only
+//! part of the subject must not get a say. So if the count looks suspicious, we send the chat again
+//! with a little more text. If the count grows, there was room left, and the first prompt was
+//! whole.
 
 use std::time::Duration;
 
@@ -26,9 +28,10 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 const TEMPLATE_TOKENS: u64 = 64;
 /// Maximum number of tokens of an answer under a budget. Many servers refuse a higher limit.
 const MAX_ANSWER_TOKENS: u64 = 4_096;
-/// Fewest tokens to which a server cuts a prompt: half of a context of 512.
+/// Shortest length to which a server cuts a prompt: half of the smallest context, 512 tokens.
 const MIN_CUT_TOKENS: u64 = 256;
-/// Number of bytes for each token above which a prompt may be cut. Prose has four to five.
+/// Prose has four to five bytes per token. If a server counts so few tokens that each would have
+/// this many bytes, it may have dropped part of the prompt.
 const MAX_BYTES_PER_TOKEN: u64 = 6;
 
 /// Request to one model in one round.
@@ -37,7 +40,7 @@ pub(super) struct ModelTurn {
     pub(super) models: Models,
     /// Shared by the models of the round, which then prefer distinct computers.
     pub(super) spread: Spread,
-    /// Account that started the session, whose reservations count.
+    /// Account that started the session. It decides which reserved models the chat may use.
     pub(super) account: Account,
     pub(super) model: String,
     pub(super) request: SessionRequest,
@@ -62,17 +65,20 @@ impl ModelTurn {
         let prompt_bytes = prompt_bytes(&chat);
 
         if let Some(share) = self.max_tokens {
-            // A prompt has at most one token for each byte.
-            let rest = share.saturating_sub(prompt_bytes + TEMPLATE_TOKENS);
-            if rest == 0 {
+            // We can't count the prompt's tokens, so assume the worst case of one token per byte.
+            // The rest of the share is left for the answer.
+            let answer_tokens = share.saturating_sub(prompt_bytes + TEMPLATE_TOKENS);
+            if answer_tokens == 0 {
                 let reason = format!("{share} tokens are too few for {prompt_bytes} bytes");
                 return Err(ParticipantFailure::NotAsked { reason });
             }
-            set(&mut chat, "max_tokens", rest.min(MAX_ANSWER_TOKENS).into());
+            set_field(&mut chat, "max_tokens", answer_tokens.min(MAX_ANSWER_TOKENS).into());
         }
 
-        let reply =
-            self.send(&chat, &self.spread).await.map_err(|error| declined(&error.to_string()))?;
+        let reply = self
+            .send_with_retries(&chat, &self.spread)
+            .await
+            .map_err(|error| declined(&error.to_string()))?;
         let mut tokens = reply.input_tokens.saturating_add(reply.output_tokens);
 
         let context_tokens = self.context_tokens(&reply.server.agent);
@@ -85,6 +91,7 @@ impl ModelTurn {
         match prompt::response(&self.request, &reply.text, tokens, self.max_answer_len) {
             Ok(response) => {
                 let node = reply.server.node;
+                // Only agents have an epoch and a signature.
                 Ok(ParticipantAnswer::Answered { epoch: Epoch(0), node, response, signature: None })
             }
             Err(_) if reply.is_truncated => Err(declined("the answer ends at the limit of tokens")),
@@ -93,7 +100,11 @@ impl ModelTurn {
     }
 
     /// Sends a chat, and repeats it after transient errors.
-    async fn send(&self, chat: &Value, spread: &Spread) -> Result<ChatReply, ChatError> {
+    async fn send_with_retries(
+        &self,
+        chat: &Value,
+        spread: &Spread,
+    ) -> Result<ChatReply, ChatError> {
         for _ in 1..MAX_ATTEMPTS {
             match self.gateway.chat(chat, self.account.clone(), Some(spread)).await {
                 Err(error) if is_transient(&error) => sleep(RETRY_PAUSE).await,
@@ -105,21 +116,25 @@ impl ModelTurn {
         self.gateway.chat(chat, self.account.clone(), Some(spread)).await
     }
 
-    /// Continues the chat by two messages, and fails unless the server then counts more tokens than
-    /// for `reply`. Returns the tokens that the check used.
+    /// Checks that the server read the whole prompt for `reply`, and returns the tokens spent on
+    /// that.
+    ///
+    /// The chat is sent again with two more messages. If the server counts no more input tokens
+    /// than before, it is cutting the prompt to a fixed length.
     async fn check_prompt_fits(
         &self,
         mut chat: Value,
         reply: &ChatReply,
     ) -> Result<u64, ParticipantFailure> {
-        set(&mut chat, "max_tokens", 1.into());
+        // Only the count of input tokens matters, so ask for the shortest possible answer.
+        set_field(&mut chat, "max_tokens", 1.into());
         if let Some(messages) = chat.get_mut("messages").and_then(Value::as_array_mut) {
             messages.push(json!({ "role": "assistant", "content": "{}" }));
             messages.push(json!({ "role": "user", "content": "Again." }));
         }
 
         let same_server = Spread::confined_to(reply.server.agent.clone());
-        let reason = match self.send(&chat, &same_server).await {
+        let reason = match self.send_with_retries(&chat, &same_server).await {
             Ok(longer) if longer.input_tokens > reply.input_tokens => {
                 return Ok(longer.input_tokens.saturating_add(longer.output_tokens));
             }
@@ -164,8 +179,8 @@ fn may_be_cut(bytes: u64, tokens: u64, context: Option<u64>) -> bool {
         return true;
     }
 
-    // Ollama states the context only some seconds after it has loaded the model, so all round
-    // numbers are suspicious as well.
+    // Ollama reports the context length only some seconds after loading the model, so we may not
+    // know it yet. Context lengths are round numbers, so any round count is suspicious too.
     is_near_multiple(tokens, 256) || is_near_multiple(tokens, 500)
 }
 
@@ -203,7 +218,7 @@ fn prompt_bytes(chat: &Value) -> u64 {
         .sum()
 }
 
-fn set(chat: &mut Value, field: &str, value: Value) {
+fn set_field(chat: &mut Value, field: &str, value: Value) {
     if let Some(fields) = chat.as_object_mut() {
         fields.insert(field.to_owned(), value);
     }

@@ -13,8 +13,9 @@ use serde_json::{Map, Value, json};
 const ANALYSIS: &str = "analysis";
 /// Maximum length of the reasoning in characters: a few sentences.
 const MAX_ANALYSIS: usize = 600;
-/// Maximum length of a text in characters. With four bytes each, it fits into a response, and the
-/// grammars of llama.cpp allow at most 2,000 repetitions.
+/// Maximum length of a text in characters. Such a text fits into a response even at four bytes per
+/// character. The limit must also stay below 2,000, because llama.cpp turns the schema into a
+/// grammar, which allows at most that many repetitions.
 const MAX_TEXT: usize = 1_500;
 /// Maximum length of an answer that is compared with other answers, in characters.
 const MAX_BRIEF_ANSWER: usize = 200;
@@ -29,7 +30,8 @@ struct Assignment {
 
 /// Returns the body of a chat that asks `model` for the response to `request`.
 ///
-/// The prompt names the participant, so that equal models do not count as one conversation.
+/// The gateway keeps a conversation on one server. The prompt therefore names the participant, so
+/// that two participants with the same model don't look like the same conversation.
 pub(super) fn chat(
     model: &str,
     participant: &str,
@@ -47,6 +49,7 @@ pub(super) fn chat(
          JSON object. Its first field is \"{ANALYSIS}\": your reasoning in at most three sentences."
     );
     let mut texts = vec![subject.to_owned()];
+    // Add what other participants wrote earlier, such as the proposal to review.
     texts.extend(request.material());
 
     json!({
@@ -57,7 +60,7 @@ pub(super) fn chat(
         ],
         "response_format": {
             "type": "json_schema",
-            "json_schema": { "name": "response", "strict": true, "schema": object(&properties) },
+            "json_schema": { "name": "response", "strict": true, "schema": object_schema(&properties) },
         },
     })
 }
@@ -106,7 +109,7 @@ fn assignment(request: &SessionRequest) -> Assignment {
 
             let task = "The message has a task, and then numbered answers. The field \"scores\" is \
                         an object with 0 to 100 points for the number of each answer.";
-            Assignment { task: task.to_owned(), field: "scores", schema: object(&scores) }
+            Assignment { task: task.to_owned(), field: "scores", schema: object_schema(&scores) }
         }
     }
 }
@@ -122,7 +125,7 @@ fn choice_schema(options: &Value) -> Value {
 }
 
 /// Returns the schema of an object with exactly these properties.
-fn object(properties: &Map<String, Value>) -> Value {
+fn object_schema(properties: &Map<String, Value>) -> Value {
     let required: Vec<&String> = properties.keys().collect();
     json!({
         "type": "object", "properties": properties, "required": required,
@@ -130,8 +133,8 @@ fn object(properties: &Map<String, Value>) -> Value {
     })
 }
 
-/// Converts the text of a model to a response, whose values the protocol then validates. Only the
-/// reasoning is shortened to keep the response within `max_len` bytes.
+/// Converts a model's output to the response that an agent would give; the protocol validates its
+/// values later. If it exceeds `max_len` bytes, the reasoning is shortened, never the conclusion.
 pub(super) fn response(
     request: &SessionRequest,
     text: &str,
@@ -211,13 +214,14 @@ fn invalid_answer() -> InvalidOption {
     InvalidOption::InvalidJson { reason: "not the requested JSON".to_owned() }
 }
 
-/// Returns the JSON object in a text. Thoughts may precede it, and a code fence may surround it.
+/// Finds the JSON object in a model's output. It may be inside a code fence, and reasoning models
+/// put a `<think>` block before it.
 fn find_object(text: &str) -> Option<Map<String, Value>> {
     if let Some(fields) = parse_outer_braces(text) {
         return Some(fields);
     }
 
-    // The thoughts may contain braces of their own.
+    // The `<think>` block may contain braces too, so try again without it.
     let (_, answer) = text.split_once("</think>")?;
     parse_outer_braces(answer)
 }

@@ -32,7 +32,7 @@ use tokio::{
     time::{Instant, sleep, sleep_until, timeout_at},
 };
 
-use super::{launcher::pause, model::ModelTurn, subject};
+use super::{launcher::pause_before_retry, model::ModelTurn, subject};
 use crate::{
     blob_transfer::Content,
     rpc::{AgentCallError, CallReply, NodeRpc, RpcCall},
@@ -77,10 +77,12 @@ struct SessionProgress {
     key: Arc<str>,
     /// Agents and models without a response.
     pending: Vec<(Name, Recipient)>,
-    /// Node that started the session, and stored a long subject.
+    /// Node that started the session. A long subject is fetched from there.
     starter: NodeId,
+    /// Id of the text under discussion, if that text is too long for the Raft log.
     stored_subject: Option<ContentId>,
-    /// Whether answers spend a budget, so that no agent may handle a question twice.
+    /// Whether the session has a budget. Each answer spends from it, so no agent may work on the
+    /// same question twice.
     has_budget: bool,
     /// Method of this round's question to agents.
     method: &'static str,
@@ -96,7 +98,7 @@ struct SessionProgress {
 /// Participant that the steward asks.
 enum Recipient {
     Agent {
-        /// Latest instance that may get the question; `None` permits any instance.
+        /// Epoch of the newest instance that may get the question; `None` permits any instance.
         latest: Option<Epoch>,
     },
     Model {
@@ -154,7 +156,8 @@ pub(super) async fn run_session(context: SessionContext, mut changes: watch::Rec
             shared = RoundCalls::default();
         }
 
-        // A participant is pending until its response is committed, but is called only once.
+        // A participant stays pending until its response is committed, so we see it here
+        // repeatedly. `called_agents` makes sure that it is called only once per round.
         let deadline = Instant::now() + progress.remaining;
         for (agent, recipient) in &progress.pending {
             if called_agents.insert((round, agent.clone())) {
@@ -170,16 +173,16 @@ pub(super) async fn run_session(context: SessionContext, mut changes: watch::Rec
                 }
                 collect_responses(&mut calls, round, &mut responses).await;
                 if !context.submit_responses(round, &mut responses).await {
-                    pause().await;
+                    pause_before_retry().await;
                 }
             }
             () = sleep_until(deadline) => context.propose_round_end(round).await,
-            () = pause(), if !responses.is_empty() => {}
+            () = pause_before_retry(), if !responses.is_empty() => {}
         }
 
-        // Responses that are left could not be committed so far.
+        // Retry the responses that could not be committed so far.
         if !responses.is_empty() && !context.submit_responses(round, &mut responses).await {
-            pause().await;
+            pause_before_retry().await;
         }
     }
 }
@@ -225,8 +228,9 @@ fn pending_recipients(session: &Session) -> Vec<(Name, Recipient)> {
     let mut recipients = Vec::new();
     for participant in session.pending_participants() {
         let recipient = match session.plan.kinds.get(&participant.agent) {
-            // With a budget, a later instance must not get the question: it would spend the budget
-            // again.
+            // Participants without a kind are agents. If an agent restarts, its new instance
+            // doesn't remember the question, and would spend the budget again. So with a budget,
+            // only the instance that the session has recorded may be asked.
             None if has_budget => {
                 Recipient::Agent { latest: participant.instance.map(|instance| instance.epoch) }
             }
@@ -265,6 +269,8 @@ fn end_notification(session: &Session) -> Option<EndNotification> {
         "result": result,
     });
 
+    // All agents learn of a result. Without a result, only those that are still working need to
+    // know.
     let mut recipients = Vec::new();
     for participant in &session.participants {
         let is_agent = !session.plan.kinds.contains_key(&participant.agent);
@@ -284,7 +290,7 @@ impl SessionContext {
     /// Returns the local state of the session; `None` for an unknown session.
     fn progress(&self) -> Option<SessionProgress> {
         let clock = self.group.raft_clock();
-        let (progress, _) = self.group.read_local(|state| {
+        let (progress, _revision) = self.group.read_local(|state| {
             state.sessions().get(self.id).map(|session| SessionProgress::new(session, clock))
         });
         progress
@@ -299,7 +305,7 @@ impl SessionContext {
         recipient: &Recipient,
         deadline: Instant,
     ) -> PendingQuestion {
-        let params = self.whole_params(progress, shared);
+        let params = self.params_with_full_subject(progress, shared);
         let name = agent.clone();
 
         let answer: PendingAnswer = match recipient {
@@ -349,8 +355,9 @@ impl SessionContext {
         })
     }
 
-    /// Returns the parameters of the question, with the whole text of a long subject.
-    fn whole_params(
+    /// Returns the parameters of the question. If they hold only an excerpt of a long subject,
+    /// loads the full text and puts it in the excerpt's place.
+    fn params_with_full_subject(
         &self,
         progress: &SessionProgress,
         shared: &RoundCalls,
@@ -385,8 +392,9 @@ impl SessionContext {
 
         match self.propose_answers(round, responses.clone()).await {
             Ok(()) => responses.clear(),
-            // The leader rejects the whole batch if it does not know the node of one of the agents
-            // yet. Proposing the responses one by one keeps that agent from delaying the others.
+            // The leader checks where each agent runs, and rejects the whole batch if it hasn't
+            // heard of one of them yet. Propose the responses one by one, so that this agent
+            // doesn't delay the others.
             Err(ProposeError::Forbidden) if responses.len() > 1 => {
                 for response in std::mem::take(responses) {
                     if self.propose_answers(round, vec![response.clone()]).await.is_err() {
@@ -402,7 +410,8 @@ impl SessionContext {
         responses.is_empty()
     }
 
-    /// Proposes responses; a final rejection counts as success.
+    /// Proposes responses. A refusal by the state machine counts as `Ok`, because a retry wouldn't
+    /// help.
     async fn propose_answers(
         &self,
         round: u32,
@@ -415,29 +424,31 @@ impl SessionContext {
         }
     }
 
-    /// Proposes the end of a round. The leader may refuse, since its clock decides.
+    /// Proposes the end of a round. This is refused if the deadline has not passed on the leader's
+    /// clock.
     async fn propose_round_end(&self, round: u32) {
         let result = self.propose(SessionCommand::ExpireRound { session: self.id, round }).await;
         match result {
             Ok(_) => {}
             Err(ProposeError::Refused(ApplyError::Sessions(SessionError::TooEarly))) => {
-                pause().await;
+                pause_before_retry().await;
             }
             Err(error) => {
                 tracing::debug!(session = self.id, %error, "end of the round is not committed yet");
-                pause().await;
+                pause_before_retry().await;
             }
         }
     }
 
     async fn propose(&self, command: SessionCommand) -> Result<ApplyResponse, ProposeError> {
-        self.group.propose(command, None, PROPOSE_TIMEOUT).await
+        let idempotency_key = None;
+        self.group.propose(command, idempotency_key, PROPOSE_TIMEOUT).await
     }
 
     /// Notifies the agents of the result, if the protocol requires it. After an end without a
     /// result, notifies the agents that still work on a response. Delivery is best effort.
     async fn notify_participants(&self) {
-        let (notification, _) =
+        let (notification, _revision) =
             self.group.read_local(|state| state.sessions().get(self.id).and_then(end_notification));
         let Some(EndNotification { recipients, params, key }) = notification else { return };
 
@@ -469,7 +480,7 @@ struct RepeatedCall {
     key: Arc<str>,
     method: &'static str,
     max_answer_len: usize,
-    /// Latest instance that may get the call; `None`: any.
+    /// Epoch of the newest instance that may get the call; `None` permits any instance.
     latest: Option<Epoch>,
     /// `true` if no agent may handle the call a second time.
     has_budget: bool,
@@ -477,8 +488,9 @@ struct RepeatedCall {
 }
 
 impl RepeatedCall {
-    /// Returns the response. After the deadline, the future never completes, because the end of the
-    /// round records the missing responses.
+    /// Calls the agent until it responds or fails for good. If the deadline passes first, the
+    /// future never completes: the state machine records the missing response itself when the round
+    /// ends.
     async fn answer(&self, agent: &Name, params: bytes::Bytes) -> ParticipantAnswer {
         let started_at = Instant::now();
         loop {
@@ -535,7 +547,8 @@ impl RepeatedCall {
             // already.
             AgentCallError::TimedOut { .. } if self.has_budget => Some(ParticipantFailure::Silent),
             AgentCallError::Crashed { .. } if self.has_budget => Some(ParticipantFailure::Gone),
-            // A repetition could reach the next instance, which does not know the response.
+            // The call is not tied to one instance, so a retry could reach a restarted agent, which
+            // would do the work and spend the budget again.
             AgentCallError::Lost { .. } if self.has_budget && self.latest.is_none() => {
                 Some(ParticipantFailure::Gone)
             }

@@ -1,4 +1,4 @@
-//! Lack of a lasting Raft leader while a majority is reachable.
+//! Reports a cluster that keeps losing its Raft leader although a majority is reachable.
 //!
 //! A single election is normal. If one election follows another, however, the cluster can hardly
 //! commit anything although all its computers look healthy, and a person should know why.
@@ -10,12 +10,13 @@ use covey_raft::{GroupView, RaftRole};
 use covey_types::alert::Subject;
 use tokio::time::Instant;
 
-/// Follows the terms of the Raft group.
+/// Tracks for how long the Raft group has been without a stable leader.
 #[derive(Debug, Default)]
 pub(super) struct LeaderWatch {
-    /// Term that has a leader, and the time at which that leader was first seen.
+    /// The current Raft term, and when we first saw a leader in it; `None` while there is no
+    /// leader.
     leader_since: Option<(u64, Instant)>,
-    /// Start of the time without a lasting leader.
+    /// Since when the group has lacked a stable leader although it could have elected one.
     unstable_since: Option<Instant>,
 }
 
@@ -26,21 +27,21 @@ impl LeaderWatch {
     /// elections.
     const UNSTABLE_TIMEOUT: Duration = Duration::from_secs(30);
 
-    /// Records the present state of the group, and returns the problem, if any.
+    /// Records the current state of the group, and returns the problem, if any.
     pub(super) fn problem(&mut self, now: Instant, group: &GroupView) -> Option<ProblemView> {
         self.leader_since = match (group.leader, self.leader_since) {
             (None, _) => None,
             (Some(_), Some((term, since))) if term == group.term => Some((term, since)),
             (Some(_), _) => Some((group.term, now)),
         };
-        let is_lasting =
+        let is_stable =
             self.leader_since.is_some_and(|(_, since)| now - since >= Self::STABLE_AFTER);
 
         // A lost majority and a stopped store are reported as separate problems.
         let could_elect = group.role != RaftRole::Outside
             && group.stopped.is_none()
             && group.voters_reachable >= group.voters_needed;
-        if is_lasting || !could_elect {
+        if is_stable || !could_elect {
             self.unstable_since = None;
             return None;
         }

@@ -25,9 +25,9 @@ pub(super) fn problem(me: NodeId, ports: &[BlockedPort]) -> Option<ProblemView> 
         .collect::<Vec<_>>()
         .join(", ");
     let text = if are_all_on_lan {
-        format!("Other devices do not reach {names} through this computer")
+        format!("Other devices can't reach {names} through this computer")
     } else {
-        format!("Programs on this computer do not reach {names}")
+        format!("Programs on this computer can't reach {names}")
     };
     let detail = distinct.iter().map(advice).collect::<Vec<_>>().join(" ");
 
@@ -38,9 +38,11 @@ pub(super) fn problem(me: NodeId, ports: &[BlockedPort]) -> Option<ProblemView> 
 fn advice(port: &BlockedPort) -> String {
     let BlockedPort { number, agent, cause, .. } = port;
     if *number == Port::LAN {
-        format!("Another program uses port {number}: end it.")
+        format!("Another program uses port {number}: stop that program.")
     } else if *cause == ErrorKind::AddrInUse {
-        format!("Another program uses port {number}: end it, or give {agent} another port.")
+        format!(
+            "Another program uses port {number}: stop that program, or give {agent} another port."
+        )
     } else {
         format!("Covey may not open port {number}: give {agent} a port above 1023.")
     }

@@ -1,7 +1,8 @@
 //! Reservations that their holder is about to lose.
 //!
-//! The *holder* of a reservation is the user for whom the time is reserved. If that time was free
-//! and another user wants it, an auction called a *contest* decides who gets it.
+//! The *holder* of a reservation is the user for whom the time is reserved. If the holder got that
+//! time free of charge and another user wants it, an auction called a *contest* decides who gets
+//! it.
 
 use covey_cluster_logic::market::MarketState;
 use covey_node_logic::{
@@ -12,7 +13,8 @@ use covey_types::{NodeId, alert::Subject};
 
 use crate::serve::reservations::{format_local_time, member_name, target_name};
 
-/// Returns one problem for each holder who is outbid, about the oldest such contest.
+/// Returns one problem for each holder who is outbid. A holder who is losing several contests is
+/// told only about the oldest.
 ///
 /// Every node reports it, so that a phone is notified even while the holder's computer is off.
 pub(super) fn problems(node: &Node, market_state: &MarketState) -> Vec<ProblemView> {
@@ -27,7 +29,7 @@ pub(super) fn problems(node: &Node, market_state: &MarketState) -> Vec<ProblemVi
     problems
 }
 
-/// Returns the problem of `holder` if another user leads in the auction `number`.
+/// Returns a problem for `holder` if another user is the top bidder in the auction `number`.
 fn contest_problem(
     node: &Node,
     market_state: &MarketState,
@@ -35,23 +37,24 @@ fn contest_problem(
     holder: NodeId,
 ) -> Option<ProblemView> {
     let auction = market_state.auctions().get(number)?;
-    let leader = auction.leading_user()?;
-    if leader == holder {
+    let top_bidder = auction.leading_user()?;
+    if top_bidder == holder {
         return None;
     }
 
     let nodes = node.nodes();
     let member = nodes.iter().find(|member| member.id == holder)?;
-    let view = auction.view(number, auction.opened, false);
+    let with_details = false;
+    let view = auction.view(number, auction.opened, with_details);
     let lot = view.reservation?;
     let min_bid = view.min_bid?.get();
 
-    // The user who leads sees the problem too, but has no reason to bid again.
-    let is_leading = nodes.iter().any(|member| member.this && member.id == leader);
+    // The top bidder sees the problem on their own node too, but has no reason to bid again.
+    let is_leading = nodes.iter().any(|member| member.this && member.id == top_bidder);
     let remedy =
         if is_leading { Remedy::view_auction(number) } else { Remedy::bid(number, min_bid) };
 
-    let rival = member_name(leader, &nodes);
+    let rival = member_name(top_bidder, &nodes);
     let target = target_name(&lot.target, &nodes);
     let text = format!("{rival} bids for the time that {} holds on {target}", member.name);
     let start = format_local_time(lot.start);

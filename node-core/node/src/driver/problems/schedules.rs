@@ -9,13 +9,14 @@ use covey_cluster_logic::schedules::{RunState, ScheduledRun};
 use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{Name, alert::Subject};
 
-/// Number of planned times that a run may outlast. A frequent schedule overlaps occasionally.
+/// How often the schedule may come due during one run before that run counts as hung. It is not
+/// zero, because the runs of a frequent schedule overlap occasionally.
 const TOLERATED_OVERLAPS: u32 = 2;
-/// Duration in milliseconds. A run counts as hung if it overlaps a planned time that is at least
-/// this much later than its own.
+/// A run also counts as hung if it is still going when the schedule comes due this much later. This
+/// catches infrequent schedules: a hung daily run is reported the next day, not after three days.
 const LONG_RUN_MS: u64 = 3_600_000;
 
-/// Returns the problem of a schedule with these runs, oldest first.
+/// Returns the problem of the schedule `name`, if it has one. `runs` are ordered oldest first.
 pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<ProblemView> {
     let problem_of = |kind, text: String, run: &ScheduledRun| {
         ProblemView::new(kind, Subject::Schedule(name.clone()), text)
@@ -26,7 +27,7 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
     if let Some(run) = hung_run(runs) {
         let mut hung_problem =
             problem_of(ProblemKind::ScheduleHung, format!("Schedule {name} hangs"), run)
-                .detail("Its run does not end, so later runs do not start.");
+                .detail("Its last run hasn't finished, so later runs can't start.");
         hung_problem.remedies.extend(run.task.map(Remedy::cancel_run));
         return Some(hung_problem);
     }
@@ -58,8 +59,8 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
     Some(problem.remedy(Remedy::run_schedule(name)))
 }
 
-/// Words the reason of a failure. The output is not quoted: it may contain secrets, and the detail
-/// leaves the cluster in notifications.
+/// Explains a failure to the user. The run's output is not quoted, because it may contain secrets
+/// and this text leaves the cluster in notifications.
 fn failure_detail(reason: &str) -> String {
     if reason.starts_with("exit code ") {
         return format!("Its command ended with {reason}. For the cause, see the run's output.");
@@ -68,12 +69,12 @@ fn failure_detail(reason: &str) -> String {
     reason.to_owned()
 }
 
-/// Returns the open run if it has outlasted too many planned times.
+/// Returns the run in progress if it has blocked later runs too often or for too long.
 fn hung_run(runs: &VecDeque<ScheduledRun>) -> Option<&ScheduledRun> {
     let mut later_runs = runs.iter().skip_while(|run| run.state != RunState::Running);
     let open_run = later_runs.next()?;
 
-    // One entry may stand for several planned times.
+    // Count how often the schedule has come due since. One entry may stand for several such times.
     let overlaps: u32 = later_runs.map(|run| run.count).fold(0, u32::saturating_add);
     let outlasted_ms = runs.back()?.planned.0.saturating_sub(open_run.planned.0);
 

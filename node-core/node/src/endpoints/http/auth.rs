@@ -1,8 +1,9 @@
 //! Access checks of the HTTP endpoint: host name, origin and token.
 //!
 //! The checks of host name and origin keep foreign web pages out, and apply to every route. The
-//! token then decides what a client may do: the token of the node has the rights of its user, the
-//! token of a running agent or job has fewer, and the token for metrics reads only `/metrics`.
+//! token then decides what a client may do. The node's token grants the full rights of its user. A
+//! *program*, meaning a running agent or job, has its own token with fewer rights. The metrics
+//! token can only read `/metrics`.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -54,34 +55,31 @@ fn is_own_origin(headers: &HeaderMap) -> bool {
     origin.strip_prefix("http://").is_some_and(|origin_host| origin_host.eq_ignore_ascii_case(host))
 }
 
-/// Aborts a pending request with the token of the node once that token is replaced, except for the
-/// request that replaces it.
+/// Aborts a request that carries the node's token if that token is replaced while the request is
+/// pending. The request that does the replacing is exempt, because it would abort itself.
 pub(super) async fn until_replaced(
     State(shared): State<Arc<HttpState>>,
     request: Request,
     next: Next,
 ) -> ApiResult<Response> {
     let replaced = shared.token.replaced();
-    let has_token = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
+    let has_node_token = bearer(request.headers()).is_some_and(|text| shared.token.is(text));
     let command = request.uri().path().strip_prefix("/api/command/");
-    let can_end = has_token && command != Some(ReplaceToken::COMMAND);
+    let should_abort = has_node_token && command != Some(ReplaceToken::COMMAND);
 
     tokio::select! {
         response = next.run(request) => Ok(response),
-        () = replaced, if can_end => Err(ErrorCode::Unauthorized.into()),
+        () = replaced, if should_abort => Err(ErrorCode::Unauthorized.into()),
     }
 }
 
-/// Returns the help text for a browser that used a machine name.
+/// Returns the help text for a browser that used a host name other than a loopback name.
 fn access_help(address: SocketAddr) -> String {
     format!(
-        "This is the panel of a Covey node. It opens on its own machine alone, at http://{address}\n\
-         \n\
-         To use it from another machine, forward its port there:\n\
-         \n\
-         ssh -L {port}:{address} USER@MACHINE\n\
-         \n\
-         Then open the address that `covey open` prints in a terminal there.\n",
+        "This is Covey's panel. You can only open it on its own computer, at \
+         http://{address}\n\nTo use it from another computer, forward its port there:\n\nssh -L \
+         {port}:{address} USER@COMPUTER\n\nThen open the address that `covey open` prints in a \
+         terminal there.\n",
         port = address.port()
     )
 }

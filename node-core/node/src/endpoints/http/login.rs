@@ -1,9 +1,8 @@
-//! Single-use login addresses, for browsers that a program such as `covey open` starts.
+//! Single-use login links, for browsers that a program such as `covey open` starts.
 //!
-//! All users of a computer can read the command line of the browser, so the address must not
-//! contain the token of the node. The program registers a random code instead, and the browser
-//! exchanges that code for the token, once. On Linux the address also works only for the user of
-//! the node.
+//! All users of a computer can read the browser's command line, so the link must not contain the
+//! node's token. The program registers a random code instead, and the browser exchanges that code
+//! for the token, once. On Linux the link also works only for the user who runs the node.
 
 use std::{collections::VecDeque, net::SocketAddr, time::Duration};
 
@@ -20,7 +19,7 @@ use tokio::{task::spawn_blocking, time::Instant};
 use super::HttpContext;
 use crate::control::Token;
 
-/// Codes of addresses that were not opened yet, oldest first.
+/// Codes of the login links that have not been opened yet, oldest first.
 #[derive(Debug, Default)]
 pub(super) struct LoginCodes {
     pending: Mutex<VecDeque<PendingLogin>>,
@@ -28,7 +27,7 @@ pub(super) struct LoginCodes {
 
 #[derive(Debug)]
 struct PendingLogin {
-    /// The code in its stored form; see `bound_to`.
+    /// The code in its stored form; see `hash_with_token`.
     code: String,
     added_at: Instant,
 }
@@ -38,9 +37,9 @@ struct PendingLogin {
 pub(super) struct ClientSocket(pub(super) Option<SocketAddr>);
 
 impl ClientSocket {
-    /// Returns `true` if the user of the node owns this client of `port`. Only Linux can tell; on
-    /// other systems every client passes.
-    async fn is_own(self, port: u16) -> bool {
+    /// Returns `true` if this connection to our `port` comes from the same OS user as the one who
+    /// runs the node. Only Linux can tell; on other systems every client passes.
+    async fn is_same_user(self, port: u16) -> bool {
         if !cfg!(target_os = "linux") {
             return true;
         }
@@ -85,13 +84,13 @@ impl LoginCodes {
 
 /// Returns the stored form of a code: its hash together with the token. A code that was added
 /// before the token was replaced therefore cannot be exchanged for the new token.
-fn bound_to(token: Token, code: &str) -> String {
+fn hash_with_token(token: Token, code: &str) -> String {
     blake3::hash(format!("{} {code}", token.reveal()).as_bytes()).to_string()
 }
 
-/// Adds the code of an address, which the client has chosen at random.
+/// Registers the code for a new login link. The client has chosen the code at random.
 pub(super) async fn add(State(shared): HttpContext, Path(code): Path<String>) -> Json<()> {
-    shared.logins.add(bound_to(shared.token.get(), &code));
+    shared.logins.add(hash_with_token(shared.token.get(), &code));
     Json(())
 }
 
@@ -102,11 +101,11 @@ pub(super) async fn open(
     Path(code): Path<String>,
 ) -> Response {
     let token = shared.token.get();
-    let code = bound_to(token, &code);
+    let code = hash_with_token(token, &code);
     let is_known = shared.logins.contains(&code);
 
     // The user is checked before the code is consumed, so that another user cannot use it up.
-    if is_known && !client.is_own(shared.address.port()).await {
+    if is_known && !client.is_same_user(shared.address.port()).await {
         let text = "This address works only for the user who runs Covey. Open the address that \
                     `covey open` prints in a terminal.\n";
         return (StatusCode::FORBIDDEN, text).into_response();
@@ -116,7 +115,6 @@ pub(super) async fn open(
         return Redirect::to(&format!("/#token={}", token.reveal())).into_response();
     }
 
-    let text = "This address has opened the panel before, or is too old. For a new one, run \
-                `covey open`.\n";
+    let text = "This link was already used, or has expired. For a new link, run `covey open`.\n";
     (StatusCode::GONE, text).into_response()
 }

@@ -2,8 +2,11 @@
 //! `covey mcp`. Both pass the requests of an AI assistant to a `ClusterServer`.
 //!
 //! The *scope* of an assistant is the set of servers and tools that it may use. An HTTP client
-//! presents a key, which determines its scope. `covey mcp` presents the token of the node, and
-//! states its scope.
+//! presents a key, which determines its scope. `covey mcp` presents the node's token, and chooses
+//! its own scope.
+//!
+//! MCP calls its protocol versions *revisions*. The *lifecycle* of a revision is either
+//! session-based, beginning with an `initialize` handshake, or stateless.
 
 use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
 
@@ -51,15 +54,15 @@ const MESSAGE_CAPACITY: usize = 16;
 /// Further requests are refused instead of blocked, because the socket must still be read for
 /// cancellations and disconnects.
 const MAX_CALLS: usize = 256;
-/// Time in which the first message of a response may still determine its HTTP status. Servers send
-/// errors with a specific status at once. After this time, the response begins without a message,
-/// which keeps it open.
+/// How long we hold back the HTTP headers of a streamed response, in case its first message is an
+/// error that needs its own status code. Servers send such errors at once. After this time we begin
+/// the stream anyway, to keep the connection alive.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
 /// Response to a client without a key.
-const NO_KEY: &str = "The key is missing, wrong or revoked. The page Models of Covey creates keys, and \
-                      so does `covey assistant add`; clients that start `covey mcp` need none.\n";
+const NO_KEY: &str = "The key is missing, wrong or revoked. Create a key on Covey's Models page, \
+                      or with `covey assistant add`; clients that start `covey mcp` need none.\n";
 
-/// Open requests by session and id, which a notification may cancel.
+/// Requests in progress, kept so that a client's cancellation can find and abort their tasks.
 #[derive(Debug, Default)]
 pub(super) struct OpenMcpCalls {
     calls: Mutex<BTreeMap<CallId, AbortHandle>>,
@@ -97,12 +100,14 @@ pub(super) async fn serve(
     match (method, body) {
         (Method::POST, Ok(body)) => post(&shared, server, key, &headers, &body).await,
         (Method::POST, Err(error)) => error.into_response(),
-        // A GET opens the stream on which the client learns of changed lists.
+        // A GET opens the stream that tells the client when the tools, prompts or resources change.
+        // It has no subscription id and no filter, so all changes are reported.
         (Method::GET, _) => {
             let (sender, messages) = mpsc::channel(MESSAGE_CAPACITY);
             let mut tasks = JoinSet::new();
             tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
-            events(&shared, key, None, messages, tasks)
+            let first_message = None;
+            event_stream_response(&shared, key, first_message, messages, tasks)
         }
         _ => StatusCode::METHOD_NOT_ALLOWED.into_response(),
     }
@@ -121,7 +126,7 @@ async fn post(
         body.iter().map(|&byte| if matches!(byte, b'\n' | b'\r') { b' ' } else { byte }).collect();
     let McpMessage { id, method, params } = match McpMessage::read(&text) {
         Ok(message) => message,
-        Err(error) => return json(RawValue::NULL.to_owned(), Err(error), 400),
+        Err(error) => return json_response(RawValue::NULL.to_owned(), Err(error), 400),
     };
 
     let session = header(request_headers, SESSION_HEADER).unwrap_or_default().to_owned();
@@ -137,7 +142,7 @@ async fn post(
 
     let lifecycle = match check_headers(&server, request_headers, method, &params) {
         Ok(lifecycle) => lifecycle,
-        Err(error) => return json(id, Err(error), 400),
+        Err(error) => return json_response(id, Err(error), 400),
     };
 
     // These requests may last long and send notifications, so their response is an event stream.
@@ -145,7 +150,14 @@ async fn post(
         let (sender, mut messages) = mpsc::channel(MESSAGE_CAPACITY);
         let mut tasks = JoinSet::new();
         let call_id = CallId { session, request: id.get().to_owned() };
-        let call = tasks.spawn(run(server, lifecycle, id.clone(), method.clone(), params, sender));
+        let call = tasks.spawn(handle_request(
+            server,
+            lifecycle,
+            id.clone(),
+            method.clone(),
+            params,
+            sender,
+        ));
         shared.mcp_calls.add(call_id, call);
 
         // The stateless revision maps some errors to an HTTP status, which cannot change once the
@@ -155,11 +167,11 @@ async fn post(
             first_message = timeout(STATUS_TIMEOUT, messages.recv()).await.ok().flatten();
             if let Some(Err(error)) = first_message.as_deref().and_then(parse_response) {
                 let status = status_of(&error);
-                return json(id, Err(error), status);
+                return json_response(id, Err(error), status);
             }
         }
 
-        return events(shared, key, first_message, messages, tasks);
+        return event_stream_response(shared, key, first_message, messages, tasks);
     }
 
     // A plain JSON response cannot carry notifications, so they go to a closed channel.
@@ -169,7 +181,7 @@ async fn post(
         Err(error) if lifecycle == McpLifecycle::Stateless => status_of(error),
         _ => 200,
     };
-    let mut response = json(id, result, status);
+    let mut response = json_response(id, result, status);
 
     // Assign a session id, which distinguishes clients that use the same request ids.
     if method == "initialize"
@@ -220,14 +232,14 @@ pub(super) async fn open(State(shared): HttpContext, request: Request) -> ApiRes
     let client = Name::new(client).map_err(|_| ErrorCode::bad_value("client", client))?;
     let server = ClusterServer::new(shared.control.clone(), client, scope);
 
-    socket::upgrade(shared, request, MAX_BODY_LEN, |shared: Arc<HttpState>, socket| async move {
+    let serve = |shared: Arc<HttpState>, socket| async move {
         let access_ended = shared.access_ended();
         tokio::select! {
-            () = Box::pin(serve_socket(server, socket)) => {}
+            () = serve_socket(server, socket) => {}
             () = access_ended => {}
         }
-    })
-    .await
+    };
+    Box::pin(socket::upgrade(shared, request, MAX_BODY_LEN, serve)).await
 }
 
 /// Returns the value of the query parameter that begins with `prefix`; empty if it is missing.
@@ -263,7 +275,8 @@ async fn serve_socket(server: ClusterServer, mut socket: WebSocket) {
     }
 }
 
-/// Begins to handle a message; returns the response to a request that is refused.
+/// Starts to handle a message from the socket. Returns a response only if a request is refused at
+/// once; all other responses go to `sender`.
 fn on_message(
     server: &ClusterServer,
     McpMessage { id, method, params }: McpMessage,
@@ -280,15 +293,18 @@ fn on_message(
                 Err(error) => return Some(answer(id, Err(error))),
             };
 
-            let call = run(server, lifecycle, id.clone(), method.to_owned(), params, sender);
+            let call =
+                handle_request(server, lifecycle, id.clone(), method.to_owned(), params, sender);
             calls.begin(id, call)
         }
         (None, Some(McpMessage::INITIALIZED)) if calls.has_capacity() => {
+            // The handshake is complete, so report all list changes from now on, without a filter.
             calls.tasks.spawn(async move { server.notify_changes(None, &[], &sender).await });
             None
         }
         (None, Some(McpMessage::CANCELLED)) => {
-            calls.open.cancel(String::new(), &params);
+            let no_session = String::new();
+            calls.open.cancel(no_session, &params);
             None
         }
         // Covey sends no requests to clients, so it expects no responses.
@@ -297,7 +313,7 @@ fn on_message(
 }
 
 /// Handles a request, and sends the response after the notifications about its progress.
-async fn run(
+async fn handle_request(
     server: ClusterServer,
     lifecycle: McpLifecycle,
     id: Box<RawValue>,
@@ -310,14 +326,14 @@ async fn run(
     let _ = sender.send(answer(id, result)).await;
 }
 
-fn json(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
+fn json_response(id: Box<RawValue>, result: McpResult, status: u16) -> Response {
     let status = StatusCode::from_u16(status).unwrap_or_default();
     (status, [(CONTENT_TYPE, "application/json")], answer(id, result)).into_response()
 }
 
 /// Streams messages as server-sent events. Dropping the response aborts `tasks`, and the
 /// response ends when the endpoint closes or `key` is revoked.
-fn events(
+fn event_stream_response(
     shared: &HttpState,
     key: McpKey,
     first_message: Option<String>,
@@ -353,7 +369,8 @@ impl OpenMcpCalls {
         calls.insert(id, call);
     }
 
-    /// Cancels the request of `session` that the `params` of a cancellation name.
+    /// Aborts a request in `session`. `params` come from the client's cancellation, and contain the
+    /// request's id.
     fn cancel(&self, session: String, params: &Members) {
         let Some(id) = McpMessage::cancelled(params) else { return };
 

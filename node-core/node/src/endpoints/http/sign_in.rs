@@ -1,4 +1,4 @@
-//! Page to which a browser returns after the sign-in to a remote MCP server.
+//! OAuth callback: the page to which a browser returns after the sign-in to a remote MCP server.
 //!
 //! Covey asks a person to sign in by opening a *question* with a link. The answer to that question
 //! is the address to which the browser returns, and this page submits it for the person.
@@ -18,15 +18,16 @@ use crate::control::{AnswerQuestion, ListQuestions, person};
 
 const DONE: &str = "Covey has received the result of the sign-in. You can close this page.\n";
 const UNKNOWN: &str =
-    "This sign-in has ended. The page Home of Covey shows a new question if it needs one.\n";
+    "This sign-in has ended. Covey's Home page shows a new question if it needs one.\n";
 
-/// Answers the question of a sign-in with the address of this request, as the user of this node.
+/// Finds the open question that belongs to this sign-in, and submits the callback URL as its answer
+/// on behalf of the node's user.
 pub(super) async fn finish(State(shared): HttpContext, uri: Uri) -> (StatusCode, String) {
     let control = &shared.control;
     let address = format!("{SIGN_IN_CALLBACK}?{}", uri.query().unwrap_or_default());
 
-    let questions =
-        person::questions(control, ListQuestions { question: None }).await.unwrap_or_default();
+    let all_questions = ListQuestions { question: None };
+    let questions = person::questions(control, all_questions).await.unwrap_or_default();
     let question = questions.into_iter().find(|question| {
         let link_state = question.link.as_deref().and_then(state_of);
         link_state.is_some() && link_state == state_of(&address)

@@ -1,7 +1,7 @@
 //! Tools with which an assistant asks a person, or the models of the cluster.
 //!
 //! Asking a person opens a question; asking the models starts a session in which they vote. This
-//! module calls either one an *inquiry*.
+//! module calls either one an *inquiry*, and the party that is asked the *adviser*.
 //!
 //! Many clients give up after a minute, so a call without an answer by then returns a ticket, with
 //! which the next call continues to wait. A ticket is signed, so that an assistant can read only
@@ -49,7 +49,7 @@ struct AdviceArguments {
     ticket: String,
 }
 
-/// Question to people or session that an assistant has begun.
+/// A question to a person, or a vote among models, that an assistant has started.
 #[derive(Clone, Copy)]
 struct Inquiry {
     adviser: McpAdviser,
@@ -58,14 +58,15 @@ struct Inquiry {
     id: u64,
 }
 
-/// Ends an inquiry on drop, because a cancelled call leaves its assistant without a ticket.
+/// Guard that cancels an inquiry when dropped. If the first call is cancelled, the assistant never
+/// gets a ticket, so nobody could ever collect the answer.
 struct InquiryCancellation<'a> {
     control: &'a Control,
     /// `None` once the assistant gets an answer or a ticket.
     inquiry: Option<Inquiry>,
 }
 
-/// Returns the definitions of the tools that a scope has.
+/// Returns the definitions of the tools that the assistant's `scope` allows.
 pub(super) fn tools(scope: &McpScope) -> Vec<Box<RawValue>> {
     let arguments = json!({
         "question": string_schema("The question, in a few sentences."),
@@ -91,10 +92,13 @@ pub(super) fn tools(scope: &McpScope) -> Vec<Box<RawValue>> {
         ),
     ];
 
+    let is_read_only = true;
     tools
         .into_iter()
         .filter(|(adviser, _)| scope.ask.contains(adviser))
-        .map(|(adviser, description)| definition(tool_name(adviser), description, &arguments, true))
+        .map(|(adviser, description)| {
+            definition(tool_name(adviser), description, &arguments, is_read_only)
+        })
         .collect()
 }
 
@@ -114,10 +118,11 @@ pub(super) async fn call(
     adviser: McpAdviser,
     params: &Members,
 ) -> Box<RawValue> {
-    match run(server, adviser, params).await {
-        Ok(reply) => text_result(&reply.to_string(), false),
-        Err(error) => text_result(&error.to_string(), true),
-    }
+    let (text, is_error) = match run(server, adviser, params).await {
+        Ok(reply) => (reply.to_string(), false),
+        Err(error) => (error.to_string(), true),
+    };
+    text_result(&text, is_error)
 }
 
 fn tool_name(adviser: McpAdviser) -> &'static str {
@@ -237,7 +242,8 @@ async fn wait_for_person(control: &Control, inquiry: Inquiry) -> ApiResult<Optio
     let Ok(result) = timeout(Duration::from_millis(WAIT_MS), end).await else { return Ok(None) };
     let view = result?;
 
-    // A free text is wrapped in the only field of its form, while a choice is not.
+    // Free text arrives as `{"answer": TEXT}` (see the form in `ask_person`), a choice as a bare
+    // value.
     let answer = view.answer.as_ref().map(|answer| answer.get("answer").unwrap_or(answer));
     Ok(Some(json!({ "state": view.state, "answer": answer })))
 }
@@ -289,11 +295,13 @@ fn verify_ticket(
     Ok(id)
 }
 
-/// Returns the ticket of an inquiry for the assistant of `server`: its number and a signature.
+/// Returns the ticket `NUMBER-SIGNATURE` for an inquiry. The signature covers the assistant's name,
+/// so the ticket is useless to other assistants.
 fn ticket(server: &ClusterServer, Inquiry { adviser, cluster, id }: Inquiry) -> ApiResult<String> {
     static KEY: OnceLock<[u8; 32]> = OnceLock::new();
 
-    // Only the first key is kept. It is drawn outside of `get_or_init` because drawing can fail.
+    // The process signs all tickets with the first key generated here. Generating a key can fail,
+    // so it cannot happen inside `get_or_init`.
     let new_key =
         entropy::bytes().map_err(|error| ErrorCode::Unavailable { reason: error.to_string() })?;
     let subject = json!([server.client, adviser, cluster, id]).to_string();
@@ -322,7 +330,8 @@ impl Drop for InquiryCancellation<'_> {
 
             let reason = "the assistant has cancelled its call".to_owned();
             let request = to_json(&CancelSession { session: id, reason });
-            // A worker may not cancel sessions; the session then ends by itself.
+            // This fails on a node with the worker role, which may not cancel sessions. The session
+            // then ends by itself.
             let _ = control.call("session.cancel", request).await;
         });
     }

@@ -1,7 +1,7 @@
 //! MCP tools of Covey itself, with which an assistant inspects and controls the cluster.
 //!
 //! Each tool translates its arguments into commands of the control interface. This module also has
-//! the two tools of *search mode*: instead of the full list of tools, such a client gets
+//! the two tools of *search mode*. A client in that mode does not get the full list of tools, only
 //! `search_tools` and `call_tool`, with which it finds and calls all others.
 
 use covey_types::{
@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// Built-in tool of Covey. Its name has no `__`, which marks the tools of agents.
-struct OwnTool {
+struct BuiltinTool {
     name: &'static str,
     description: &'static str,
     /// JSON Schemas of the arguments, by name.
@@ -38,40 +38,40 @@ const JOB_WAIT_MS: u64 = 50_000;
 const START_TIMEOUT_MS: u64 = 60_000;
 
 /// Returns the tools of Covey that a client may use.
-fn own_tools(access: McpAccess) -> impl Iterator<Item = OwnTool> {
+fn allowed_tools(access: McpAccess) -> impl Iterator<Item = BuiltinTool> {
     let text = json!({ "type": "string" });
     let number = json!({ "type": "integer", "minimum": 0 });
     let words = json!({ "type": "array", "items": text });
 
     let tools = [
-        OwnTool {
+        BuiltinTool {
             name: "covey_list_agents",
             description: "List the agents of the cluster: programs, services and MCP servers, \
                           with their state, computer and capabilities.",
             arguments: json!({}),
             access: McpAccess::Read,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_read_logs",
             description: "Read the newest lines of an agent's log, or the newest that contain \
                           a text.",
             arguments: json!({ "name": text, "lines": number, "search": text }),
             access: McpAccess::Read,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_read_events",
             description: "Read the newest events of the cluster, such as starts, moves and \
                           failures of agents.",
             arguments: json!({ "name": text, "text": text, "limit": number }),
             access: McpAccess::Read,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_read_job",
             description: "Read the state and the output of a job.",
             arguments: json!({ "job": number }),
             access: McpAccess::Read,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_run_job",
             description: "Run a command once, on the least busy computer or a stated one, and \
                           return its output. covey_read_job reads the output of a job that takes \
@@ -79,26 +79,26 @@ fn own_tools(access: McpAccess) -> impl Iterator<Item = OwnTool> {
             arguments: json!({ "command": words, "computer": text }),
             access: McpAccess::Change,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_call_agent",
             description: "Send an agent a message, and return its answer.",
             arguments: json!({ "name": text, "method": text, "params": {} }),
             access: McpAccess::Change,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_start_agent",
             description: "Keep a program running as an agent, with an HTTP port if stated; \
                           without a command, start a stopped agent again.",
             arguments: json!({ "name": text, "command": words, "port": number }),
             access: McpAccess::Change,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_stop_agent",
             description: "Stop an agent.",
             arguments: json!({ "name": text }),
             access: McpAccess::Change,
         },
-        OwnTool {
+        BuiltinTool {
             name: "covey_move_agent",
             description: "Move an agent to another computer.",
             arguments: json!({ "name": text, "computer": text }),
@@ -111,7 +111,7 @@ fn own_tools(access: McpAccess) -> impl Iterator<Item = OwnTool> {
 
 /// Returns the definitions of Covey's tools for `tools/list`.
 pub(super) fn tools(access: McpAccess) -> Vec<Box<RawValue>> {
-    own_tools(access)
+    allowed_tools(access)
         .map(|tool| {
             let is_read_only = tool.access == McpAccess::Read;
             definition(tool.name, tool.description, &tool.arguments, is_read_only)
@@ -130,6 +130,7 @@ pub(super) fn search_tools() -> Vec<Box<RawValue>> {
     let call_description = "Call a tool that search_tools has found.";
     let call_arguments = json!({ "name": text, "arguments": { "type": "object" } });
 
+    // Only the search is marked read-only, because `call_tool` can reach tools that change things.
     vec![
         definition(SEARCH_TOOL, search_description, &search_arguments, true),
         definition(CALL_TOOL, call_description, &call_arguments, false),
@@ -167,13 +168,13 @@ pub(super) fn unwrap_tool_call(mut params: Members) -> Result<Members, McpError>
     Ok(params)
 }
 
-/// Returns `true` if the scope of `server` has a tool of Covey with this name.
+/// Returns `true` if `name` is a built-in tool that this client may use.
 pub(super) fn has_tool(server: &ClusterServer, name: &str) -> bool {
     let is_search_tool = server.scope.search && name == SEARCH_TOOL;
-    is_search_tool || own_tools(server.scope.covey).any(|tool| tool.name == name)
+    is_search_tool || allowed_tools(server.scope.covey).any(|tool| tool.name == name)
 }
 
-/// Calls a tool for which [`has_tool`] holds.
+/// Calls a built-in tool. The caller must have checked `name` with [`has_tool`].
 pub(super) async fn call(server: &ClusterServer, name: &str, params: &Members) -> McpResult {
     let arguments = params.get("arguments").map_or("null", |arguments| arguments.get());
     let arguments: Value = serde_json::from_str(arguments)
@@ -181,14 +182,16 @@ pub(super) async fn call(server: &ClusterServer, name: &str, params: &Members) -
 
     if name == SEARCH_TOOL {
         let query = arguments.get("query").and_then(Value::as_str).unwrap_or_default();
-        return Ok(text_result(&search(server, query), false));
+        let is_error = false;
+        return Ok(text_result(&search(server, query), is_error));
     }
 
     // MCP reports the failure of a tool inside its result, where the model can read it.
-    Ok(match run(&server.control, name, arguments).await {
-        Ok(reply) => text_result(&reply.to_string(), false),
-        Err(error) => text_result(&error.to_string(), true),
-    })
+    let (text, is_error) = match run(&server.control, name, arguments).await {
+        Ok(reply) => (reply.to_string(), false),
+        Err(error) => (error.to_string(), true),
+    };
+    Ok(text_result(&text, is_error))
 }
 
 /// Returns the tools that match a query, as a JSON list.
@@ -214,7 +217,7 @@ pub(super) fn text_result(text: &str, is_error: bool) -> Box<RawValue> {
     object([("content", encode(&[part])), ("isError", encode(&is_error))])
 }
 
-/// Executes one of the tools that `own_tools` lists.
+/// Executes one of the tools that `allowed_tools` lists.
 async fn run(control: &Control, tool: &str, arguments: Value) -> ApiResult<Value> {
     let name = argument(&arguments, "name");
 
@@ -322,7 +325,7 @@ async fn describe_job(control: &Control, job: Value) -> ApiResult<Value> {
     }))
 }
 
-/// Returns the id of the computer with a name; `None` without a name.
+/// Looks up a computer's node id by its name. Returns `None` if the assistant gave no name.
 async fn resolve_computer(control: &Control, name: &Value) -> ApiResult<Option<NodeId>> {
     if name.is_null() {
         return Ok(None);
@@ -341,7 +344,7 @@ mod tests {
     use crate::control::ApiError;
 
     fn names(access: McpAccess) -> Vec<&'static str> {
-        own_tools(access).map(|tool| tool.name).collect()
+        allowed_tools(access).map(|tool| tool.name).collect()
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! The lists of tools, prompts and resources are merged from the cached lists of all agents that
 //! are MCP servers, and filtered by the *scope*, which states what this client may use. A call is
 //! checked against the scope, recorded as an event, and forwarded to the agent that has the tool.
+//!
+//! As in the JSON specification, a *member* in this file is a field of an object, not a node.
 
 use std::{
     cmp::Reverse,
@@ -29,7 +31,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct ClusterServer {
     pub(super) control: Control,
-    /// Name of the assistant in the record of its calls.
+    /// Name under which the assistant appears in the audit trail.
     pub(super) client: Name,
     pub(super) scope: McpScope,
 }
@@ -78,7 +80,8 @@ struct ListChange {
 struct ResourceMatch {
     /// Whether the agent lists exactly this URI.
     is_listed: bool,
-    /// Length of the longest fixed beginning of a template with which the URI begins too.
+    /// Length of the longest matching template prefix. For example, the template `file:///{path}`
+    /// matches `file:///a.txt` with the prefix `file:///`. `None` if no template matches.
     template_prefix_len: Option<usize>,
 }
 
@@ -127,12 +130,12 @@ impl ClusterServer {
                 let revision = negotiate(&string_param(&params, "protocolVersion")?);
                 Ok(self.description([
                     ("protocolVersion", encode(revision)),
-                    ("serverInfo", encode(&info())),
+                    ("serverInfo", encode(&server_info())),
                 ]))
             }
             ("ping", McpLifecycle::Session) => Ok(encode(&Members::new())),
             ("server/discover", McpLifecycle::Stateless) => {
-                let meta = json!({ "io.modelcontextprotocol/serverInfo": info() });
+                let meta = json!({ "io.modelcontextprotocol/serverInfo": server_info() });
                 let revisions = encode(&revisions());
                 Ok(self.description([("supportedVersions", revisions), ("_meta", encode(&meta))]))
             }
@@ -154,7 +157,8 @@ impl ClusterServer {
         }
     }
 
-    /// Encodes the description of the server, with two members that depend on the revision.
+    /// Encodes the server's capabilities and instructions. The caller adds two members, which
+    /// differ between protocol revisions.
     fn description(&self, [first, second]: [(&str, Box<RawValue>); 2]) -> Box<RawValue> {
         let changes = json!({ "listChanged": true });
         let capabilities = json!({
@@ -289,7 +293,8 @@ impl ClusterServer {
         entries
     }
 
-    /// Returns `true` if the scope has the entry `name` in a list of `agent`.
+    /// Returns `true` if this client may use the entry `name` in a list of `agent`. Tools can be
+    /// granted one by one, whereas prompts and resources require access to the whole server.
     fn is_in_scope(&self, list: McpList, agent: &Name, name: &str) -> bool {
         if list == McpList::Tools {
             self.scope.has_tool(agent, name)
@@ -325,8 +330,9 @@ impl ClusterServer {
         CallRecord::begin(self, None, tool).refuse();
     }
 
-    /// Finds the agent of the tool or prompt that `params` name. Returns the agent, and the
-    /// parameters with the name that its server uses. Fails for a name outside of the scope.
+    /// Finds the agent that provides the tool or prompt named in `params`. Returns that agent, and
+    /// the parameters with the name as the agent knows it: `files__read` becomes `read` at the
+    /// agent `files`. Fails if the client may not use the name.
     fn resolve(&self, list: McpList, mut params: Members) -> Result<(Name, Members), McpError> {
         let name = string_param(&params, "name")?;
         let lists = self.servers().lists();
@@ -336,21 +342,22 @@ impl ClusterServer {
             Some(agent) => Some((agent.clone(), name.clone())),
             None => find_prefixed(&lists, &name).or_else(|| find_shortened(&lists, &name)),
         };
-        let (agent, own_name) = match target {
-            Some((agent, own_name)) if self.is_in_scope(list, &agent, &own_name) => {
-                (agent, own_name)
+        let (agent, unprefixed_name) = match target {
+            Some((agent, unprefixed_name)) if self.is_in_scope(list, &agent, &unprefixed_name) => {
+                (agent, unprefixed_name)
             }
             _ => return Err(McpError::invalid(format!("this connection does not offer {name}"))),
         };
 
-        // Some JSON parsers ignore case, and could take `Name` for the name that was checked.
+        // A client could send an allowed tool as `name` and a forbidden tool as `Name`. A server
+        // whose JSON parser ignores case might then run the latter, so remove all other spellings.
         params.retain(|key, _| !key.eq_ignore_ascii_case("name"));
-        params.insert("name".to_owned(), encode(&own_name));
+        params.insert("name".to_owned(), encode(&unprefixed_name));
         Ok((agent, params))
     }
 
-    /// Returns the JSON Schema of the arguments of a server's tool, by the name that the client
-    /// uses.
+    /// Returns the JSON Schema for the arguments of an agent's tool. `tool` is the name that the
+    /// client sees.
     pub(crate) fn schema(&self, tool: &str) -> Option<Box<RawValue>> {
         let params = Members::from([("name".to_owned(), encode(tool))]);
         let (agent, params) = self.resolve(McpList::Tools, params).ok()?;
@@ -367,13 +374,13 @@ impl ClusterServer {
     async fn read_resource(&self, params: &Members, sender: &mpsc::Sender<String>) -> McpResult {
         let uri = string_param(params, "uri")?;
         let method = "resources/read";
-        let owners = self.owners(&uri);
-        if owners.is_empty() {
+        let candidates = self.resource_candidates(&uri);
+        if candidates.is_empty() {
             self.record_refusal(method);
         }
 
         let mut last_error = McpError::invalid(format!("there is no resource {uri}"));
-        for agent in &owners {
+        for agent in &candidates {
             let record = CallRecord::begin(self, Some(agent), method);
             let result = self.servers().request(agent, method, params, sender).await;
             match record.finish(result) {
@@ -389,22 +396,22 @@ impl ClusterServer {
     }
 
     /// Returns the agents in the scope that may have a resource, the most probable first.
-    fn owners(&self, uri: &str) -> Vec<Name> {
+    fn resource_candidates(&self, uri: &str) -> Vec<Name> {
         if let Some(agent) = self.scope.only_agent()
             && self.scope.has_server(agent)
         {
             return vec![agent.clone()];
         }
 
-        let mut owners = Vec::new();
+        let mut candidates = Vec::new();
         for (agent, lists) in &*self.servers().lists().borrow() {
             if lists.contains_key(&McpList::Resources) && self.scope.has_server(agent) {
-                owners.push((Reverse(match_resource(lists, uri)), agent.clone()));
+                candidates.push((Reverse(match_resource(lists, uri)), agent.clone()));
             }
         }
 
-        owners.sort();
-        owners.into_iter().map(|(_, agent)| agent).collect()
+        candidates.sort();
+        candidates.into_iter().map(|(_, agent)| agent).collect()
     }
 
     /// Completes an argument of a prompt, or of the template of a resource.
@@ -419,7 +426,7 @@ impl ClusterServer {
             agent
         } else {
             let uri = string_param(&reference, "uri")?;
-            self.owners(&uri)
+            self.resource_candidates(&uri)
                 .into_iter()
                 .next()
                 .ok_or_else(|| McpError::invalid("no server has this resource"))?
@@ -429,8 +436,8 @@ impl ClusterServer {
     }
 }
 
-/// Returns the name of the server for people.
-fn info() -> serde_json::Value {
+/// Returns the name and version with which this server introduces itself.
+fn server_info() -> serde_json::Value {
     json!({ "name": "covey", "title": "Covey", "version": env!("CARGO_PKG_VERSION") })
 }
 
@@ -443,8 +450,8 @@ fn object_param(params: &Members, name: &str) -> Option<Members> {
 /// Splits a prefixed name into the agent and the name that the agent's server uses.
 fn find_prefixed(lists: &ServerLists, name: &str) -> Option<(Name, String)> {
     lists.keys().find_map(|agent| {
-        let own_name = name.strip_prefix(&prefix(agent))?;
-        Some((agent.clone(), own_name.to_owned()))
+        let unprefixed_name = name.strip_prefix(&prefix(agent))?;
+        Some((agent.clone(), unprefixed_name.to_owned()))
     })
 }
 
@@ -508,7 +515,8 @@ fn instructions(scope: &McpScope, mut by_agent: BTreeMap<Name, String>) -> Strin
     sections.join("\n\n")
 }
 
-/// Encodes a notification, of the subscription `id` if there is one.
+/// Encodes a notification. `id` is the subscription that it belongs to, if any, and `member` is an
+/// optional extra parameter.
 fn notification(
     method: &str,
     id: Option<&RawValue>,
@@ -536,6 +544,7 @@ fn add_stateless_members(result: Box<RawValue>, is_cacheable: bool) -> Box<RawVa
     let is_complete = members.get("resultType").is_none_or(|kind| kind.get() == complete.get());
     members.entry("resultType".to_owned()).or_insert(complete);
 
+    // Unless the agent has set its own cache policy, tell the client not to reuse the result.
     if is_cacheable && is_complete {
         members.entry("ttlMs".to_owned()).or_insert_with(|| encode(&0));
         members.entry("cacheScope".to_owned()).or_insert_with(|| encode("private"));

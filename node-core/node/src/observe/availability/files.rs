@@ -18,11 +18,12 @@ use super::{
 };
 use crate::base::{Base, ticks::Ticks};
 
-/// Interval of the writes while agents change their state.
+/// Interval between saves while agents are changing state.
 const INTERVAL: Duration = Duration::from_mins(1);
-/// Intervals between two writes at rest, since a durable write costs the disk about 25 kB. On a
-/// single computer, this much time before a power loss is unknown.
-const RESTING_INTERVALS: u32 = 5;
+/// While no agent changes state, we save only once in this many intervals, because each durable
+/// write costs the disk about 25 kB. A single computer that loses power therefore loses up to this
+/// much of its history.
+const IDLE_INTERVALS: u32 = 5;
 
 /// Saves the history when the task ends, also if it is cancelled.
 struct FinalSave(Availability);
@@ -44,8 +45,10 @@ pub(super) async fn run(base: Base, availability: Availability) {
     while ticks.next().await {
         let entries = availability.state.lock().history.entry_count();
         unsaved_intervals += 1;
-        let is_at_rest = entries == saved_entries;
-        if is_at_rest && unsaved_intervals < RESTING_INTERVALS {
+
+        // While no agent changes state, existing entries only grow longer and none are added.
+        let is_idle = entries == saved_entries;
+        if is_idle && unsaved_intervals < IDLE_INTERVALS {
             continue;
         }
 
@@ -56,7 +59,8 @@ pub(super) async fn run(base: Base, availability: Availability) {
 
         let Availability { folder, state, .. } = availability.clone();
         let _join_result = spawn_blocking(move || {
-            // The earlier time counts, so that a clock that is ahead does not delete the history.
+            // A clock that jumps ahead would make the whole history look expired. `trusted_time`
+            // follows such a jump only slowly, so use whichever time is earlier.
             let now = state.lock().now();
             expire(&folder, &state, trusted_time.min(now));
             save(&folder, &state);
@@ -80,7 +84,7 @@ pub(super) fn load(folder: &Path, cluster: ClusterId) -> UptimeHistory {
         }
     }
 
-    // Merging has marked the days as changed.
+    // Merging has marked the days as unsaved, but they have just come from the disk.
     for day in history.days.values_mut() {
         day.is_saved = true;
     }
@@ -98,8 +102,8 @@ pub(super) fn save(folder: &Path, state: &Mutex<State>) {
     }
 }
 
-/// Encodes the days that have changed, and marks them as saved. The caller can then write them
-/// without holding the lock.
+/// Returns the number and the file content of each changed day, and marks these days as saved. The
+/// caller can then write the files without holding the lock.
 fn take_unsaved(state: &Mutex<State>) -> Vec<(u64, Vec<u8>)> {
     let mut state = state.lock();
     let Some(cluster) = state.cluster else { return Vec::new() };
@@ -114,7 +118,7 @@ fn take_unsaved(state: &Mutex<State>) -> Vec<(u64, Vec<u8>)> {
     unsaved
 }
 
-/// Deletes the days that no report covers at `now`. Blocks.
+/// Deletes the days that are too old for any report, from memory and from the disk. Blocks.
 pub(super) fn expire(folder: &Path, state: &Mutex<State>, now: Wall) {
     let first_day = day_of(now).saturating_sub(KEPT_DAYS);
     state.lock().history.days.retain(|number, _| *number >= first_day);

@@ -17,7 +17,8 @@ use super::{
     report::Lifetime,
 };
 
-/// Greatest distance of an event from the outage that it explains; covers the delay of a sample.
+/// How far an event may lie outside an outage and still explain it. Outages are found by sampling,
+/// so their bounds are not exact.
 const NOTE_TOLERANCE: Duration = Duration::from_secs(5);
 /// Shortest wait that counts as the cause of an outage, because every move includes a short wait.
 const MIN_WAIT_MS: u64 = 5_000;
@@ -29,7 +30,8 @@ pub struct Outage {
     /// End, or the latest time at which the outage was observed.
     pub to: Wall,
     pub is_ongoing: bool,
-    /// `true` if unknown time adjoins the outage, so that it may have been longer.
+    /// `true` if the time just before or after was not observed, so the outage may have been
+    /// longer.
     pub is_partial: bool,
     /// Cause, as a sentence without a full stop.
     pub cause: String,
@@ -51,7 +53,7 @@ pub enum OutageData {
     KeptAside { after: Wall },
     /// The changes of a failed update were undone.
     Undone,
-    /// The agent started without the state of its memory.
+    /// The agent started without its in-memory state.
     StateLost,
 }
 
@@ -76,10 +78,10 @@ pub(super) fn list(
 ) -> Vec<Outage> {
     let narrator = Narrator { lifetime, has_data, names };
     let mut outages: Vec<_> =
-        runs(&lifetime.track.intervals).filter_map(|run| narrator.outage(run)).collect();
+        runs(&lifetime.track.intervals).filter_map(|run| narrator.describe_outage(run)).collect();
 
-    // Each note overwrites what earlier notes said about the data of its outage, so the notes are
-    // applied by rising precedence: rollback, loss, restore.
+    // Several notes may concern the same outage, and each overwrites its `data`. So apply the most
+    // important last: first rollbacks, then losses, then restores.
     let mut notes: Vec<_> = lifetime.track.notes.iter().copied().collect();
     notes.sort_by_key(|note| match note.kind {
         NoteKind::RolledBack => 0,
@@ -87,7 +89,7 @@ pub(super) fn list(
         NoteKind::Restored { .. } | NoteKind::KeptAside { .. } | NoteKind::Removed => 2,
     });
     for note in notes {
-        narrator.explain(&mut outages, note);
+        narrator.apply_note(&mut outages, note);
     }
 
     outages.sort_by_key(|outage| outage.from);
@@ -105,8 +107,9 @@ struct Narrator<'a> {
 
 impl Narrator<'_> {
     /// Describes a run; `None` unless it is an outage.
-    fn outage(&self, run: &[Interval]) -> Option<Outage> {
-        // `min_by_key` returns the first of equal intervals, whereas `max_by_key` returns the last.
+    fn describe_outage(&self, run: &[Interval]) -> Option<Outage> {
+        // Take the interval that best explains the outage, and the earliest on a tie. `max_by_key`
+        // would take the latest.
         let most_telling = run.iter().min_by_key(|interval| Reverse(weight(interval)))?;
         let mut cause = cause_of(most_telling)?;
 
@@ -115,6 +118,7 @@ impl Narrator<'_> {
         let before = self.state_at(Wall(from.0.saturating_sub(1)));
         let after = self.state_at(to);
 
+        // What looks like a plain restart was a move if the agent came back on another host.
         let has_moved = matches!(
             (before, after),
             (Some(ServiceState::Up(old)), Some(ServiceState::Up(new))) if old != new
@@ -125,10 +129,10 @@ impl Narrator<'_> {
 
         let is_ongoing = to == self.lifetime.until;
         let action = match after {
-            Some(ServiceState::Up(host)) => self.recovery(cause, *host, has_moved),
+            Some(ServiceState::Up(host)) => self.describe_recovery(cause, *host, has_moved),
             Some(_) => "It was stopped".to_owned(),
             None if is_ongoing => "It is still down".to_owned(),
-            None => "No computer saw the end".to_owned(),
+            None => "No computer saw when the outage ended".to_owned(),
         };
 
         let is_first = self.lifetime.track.intervals.first() == run.first();
@@ -141,14 +145,14 @@ impl Narrator<'_> {
             to,
             is_ongoing,
             is_partial: is_start_unknown || is_end_unknown,
-            cause: self.cause(cause),
+            cause: self.describe_cause(cause),
             action,
             data: if self.has_data && has_resumed { Some(OutageData::Complete) } else { None },
         })
     }
 
     /// Adds a note to the nearest outage. A loss of data is listed even if nobody saw an outage.
-    fn explain(&self, outages: &mut Vec<Outage>, note: Note) {
+    fn apply_note(&self, outages: &mut Vec<Outage>, note: Note) {
         let nearest = outages
             .iter_mut()
             .filter(|outage| distance(outage, note.at) <= NOTE_TOLERANCE)
@@ -166,23 +170,24 @@ impl Narrator<'_> {
                 outage.data = Some(OutageData::StateLost);
             }
             (NoteKind::Restored { node, taken }, Some(outage)) => {
-                outage.data = Some(self.loss(note, node, taken));
+                outage.data = Some(self.data_after_restore(note, node, taken));
             }
             (NoteKind::Restored { node, taken }, None) => outages.push(Outage {
                 from: note.at,
                 to: note.at,
                 is_ongoing: false,
                 is_partial: true,
-                cause: self.cause(&OutageCause::Offline(node)),
+                cause: self.describe_cause(&OutageCause::Offline(node)),
                 action: "Covey started it from a snapshot".to_owned(),
-                data: Some(self.loss(note, node, taken)),
+                data: Some(self.data_after_restore(note, node, taken)),
             }),
             _ => {}
         }
     }
 
-    /// Returns `true` if an accepted loss took effect: the agent runs again, and not on the host
-    /// that was missing, which would have brought the files back.
+    /// Returns `true` if the agent really lost its files after a user had accepted that loss. It
+    /// has not if it is still down, or if the missing host returned with the files and runs it
+    /// again.
     fn has_lost_files(&self, outage: &Outage) -> bool {
         let Some(ServiceState::Up(host)) = self.state_at(outage.to) else { return false };
         let absences =
@@ -197,14 +202,16 @@ impl Narrator<'_> {
         !was_host_missing
     }
 
-    /// Returns what became of the changes that `host` had made after its snapshot.
-    fn loss(&self, restore: Note, host: NodeId, after: Wall) -> OutageData {
+    /// Returns what became of the changes that the lost `host` made after its last snapshot, which
+    /// was taken at `after`. They are missing, unless a later note says that the host has saved
+    /// them.
+    fn data_after_restore(&self, restore: Note, host: NodeId, after: Wall) -> OutageData {
         for note in self.lifetime.track.notes.range(restore..) {
             match note.kind {
                 NoteKind::KeptAside { node } if node == host => {
                     return OutageData::KeptAside { after };
                 }
-                // Changes that are set aside after the next loss of this host belong to that loss.
+                // The same host was lost a second time, so later notes are about that second loss.
                 NoteKind::Restored { node, taken } if node == host && taken > restore.at => break,
                 _ => {}
             }
@@ -213,7 +220,7 @@ impl Narrator<'_> {
         OutageData::Missing { after }
     }
 
-    fn cause(&self, cause: &OutageCause) -> String {
+    fn describe_cause(&self, cause: &OutageCause) -> String {
         match cause {
             OutageCause::Starting => "Restart".to_owned(),
             OutageCause::Waiting(reason) => format!("Could not start: {reason}"),
@@ -227,7 +234,7 @@ impl Narrator<'_> {
     }
 
     /// Describes how an outage ended, after which the agent ran on `host`.
-    fn recovery(&self, cause: &OutageCause, host: NodeId, has_moved: bool) -> String {
+    fn describe_recovery(&self, cause: &OutageCause, host: NodeId, has_moved: bool) -> String {
         let name = self.name(host);
         match cause {
             OutageCause::Offline(node)

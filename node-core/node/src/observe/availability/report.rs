@@ -1,8 +1,9 @@
 //! Availability reports, for the panel and the command line.
 //!
-//! For each agent, a report has the total time in each state, the outages, and a *strip*: the range
-//! of the report in equal cells, which is drawn as a bar. The records are cleaned up first, so that
-//! an ordinary start is no outage, and outages that are moments apart count as one.
+//! For each agent, a report has the total time in each state, the outages, and a *strip*: the
+//! reported period divided into equal cells, which is drawn as a bar. The records are cleaned up
+//! first, so that an ordinary start does not count as an outage, and outages that are moments apart
+//! count as one.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -26,13 +27,13 @@ const COMPACT_CELLS: u64 = 12;
 const MAX_OUTAGES: usize = 200;
 /// Time in which every connected node learns of a removal, and stops recording the agent.
 const REMOVAL_DELAY: Duration = Duration::from_secs(2);
-/// Longest wait for a computer that belongs to an ordinary start. Computers that boot together find
-/// each other within this time.
+/// How long a starting agent may wait for a computer before the wait counts as an outage. Computers
+/// that boot together find each other within this time.
 const START_WAIT_MS: u64 = 60_000;
 /// Shortest uptime that ends an outage. It exceeds the lag between the samples of two busy nodes.
 const MIN_RECOVERY: Duration = Duration::from_secs(2);
-/// Age up to which the latest record stands for the present: the time to declare a silent host
-/// down.
+/// How far the records may lag behind the clock before the gap counts as unknown time. Nothing is
+/// recorded while a host is silent, so this covers the time that it takes to declare a host down.
 const RECORDING_LAG: Duration = Duration::from_secs(10);
 
 /// Availability of agents between two times.
@@ -47,7 +48,7 @@ pub struct AvailabilityReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct AgentAvailability {
     pub name: Name,
-    /// Time of the oldest record; earlier time is in no total. `None` without records.
+    /// Time of the oldest record, where all totals begin at the earliest. `None` without records.
     pub since: Option<Wall>,
     /// Last 24 hours.
     pub day: AvailabilityTotals,
@@ -68,22 +69,22 @@ pub struct AgentAvailability {
 pub struct AvailabilityTotals {
     pub up_ms: u64,
     pub down_ms: u64,
-    /// Stopped on purpose, or in the start that followed.
+    /// Time for which the agent was stopped on purpose, including the time it took to start again.
     pub stopped_ms: u64,
     /// Observed by no computer.
     pub unknown_ms: u64,
 }
 
 impl AvailabilityTotals {
-    /// Returns the share of the time up among the time up or down, in hundredths of a percent;
-    /// `None` without such time. It is rounded down, so that 100 % means no outage.
+    /// Returns `up / (up + down)` in hundredths of a percent, or `None` if both are zero. The
+    /// result is rounded down, so that 100 % means no outage.
     #[must_use]
     pub fn basis_points(self) -> Option<u64> {
         self.up_ms.saturating_mul(10_000).checked_div(self.up_ms.saturating_add(self.down_ms))
     }
 }
 
-/// Subject of a report.
+/// The agents and the period that a report should cover.
 #[derive(Debug)]
 pub(crate) struct ReportScope {
     pub(crate) agents: Vec<ReportedAgent>,
@@ -106,7 +107,8 @@ pub(super) struct Lifetime {
     pub(super) track: Track,
     /// Time of the oldest record.
     since: Option<Wall>,
-    /// Present time, as far as it is recorded.
+    /// The time that the report treats as now: the end of the latest record if that is recent (see
+    /// `RECORDING_LAG`), and otherwise the current time.
     pub(super) until: Wall,
 }
 
@@ -146,6 +148,7 @@ fn earlier_by(time: Wall, span_ms: u64) -> Wall {
 }
 
 impl Lifetime {
+    /// Extracts the agent's records from `history`, and cleans them up for a report.
     fn of(agent: &ReportedAgent, history: &UptimeHistory, now: Wall) -> Self {
         let Track { intervals, mut notes } = history.track(&agent.name);
 
@@ -153,6 +156,7 @@ impl Lifetime {
         let removal = notes.iter().rfind(|note| note.kind == NoteKind::Removed && note.at <= now);
         let start = removal.map_or(Wall(0), |note| note.at + REMOVAL_DELAY);
 
+        // Intervals are recorded for the service as a whole, but notes under each replica's name.
         for replica in agent.instances.iter().filter(|name| **name != agent.name) {
             notes.extend(history.track(replica).notes);
         }
@@ -163,7 +167,7 @@ impl Lifetime {
             .map(|interval| interval.clipped(start, now))
             .filter(|interval| interval.length_ms() > 0)
             .collect();
-        let intervals = without_first_starts(&without_flicker(clipped));
+        let intervals = without_plain_starts(&without_flicker(clipped));
 
         let since = intervals.first().map(|first| first.from);
         let until = match intervals.last() {
@@ -242,11 +246,12 @@ fn is_down(interval: &Interval) -> bool {
     outages::cause_of(interval).is_some()
 }
 
-/// Counts each faultless start as part of the stopped or unknown time before it.
+/// Keeps ordinary starts from counting as outages. A start that follows stopped or unknown time
+/// becomes part of that time.
 ///
-/// Such a start interrupts nothing. After a restart of the node, the containers of a stack have
-/// even kept running.
-fn without_first_starts(intervals: &[Interval]) -> Vec<Interval> {
+/// Such a start interrupts no service. After a restart of the node, the containers of a compose
+/// stack have even kept running throughout.
+fn without_plain_starts(intervals: &[Interval]) -> Vec<Interval> {
     let mut kept: Vec<Interval> = Vec::new();
     for run in outages::runs(intervals) {
         let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };

@@ -25,14 +25,16 @@ use super::{
 };
 use crate::base::{Base, ticks::Ticks};
 
-/// Interval of the samples at rest, and thus the precision of the start of an outage.
+/// Interval between routine samples, and thus how precisely we know when an outage began.
 const INTERVAL: Duration = Duration::from_secs(1);
-/// The pause after a sample is this multiple of its duration, which bounds the share of a CPU.
+/// After a sample we pause this many times as long as it took, which limits sampling to about 1 %
+/// of a CPU.
 const PAUSE_FACTOR: u32 = 100;
-/// Longest pause, since a busy computer stretches the duration of a sample at random.
+/// Upper limit of that pause. On a busy computer a sample can be slow by chance, which must not
+/// stop the recording for long.
 const MAX_PAUSE: Duration = Duration::from_secs(1);
-/// Longest time between two samples that counts as observed. Members take over after a longer
-/// stall.
+/// Longest time between two samples that counts as observed. If this node stalls for longer, other
+/// members may have taken over its agents in the meantime.
 const MAX_GAP: Duration = Duration::from_secs(5);
 /// Greatest drift between the wall clock and the monotonic clock from one sample to the next. More
 /// means that the computer has slept, or that its clock was set.
@@ -42,12 +44,13 @@ const MAX_DRIFT_MS: u64 = 1_000;
 struct Sample {
     at: Instant,
     wall: Wall,
-    /// Corrected time under which the sample is in the history.
+    /// `wall` plus the clock correction; `None` until the sample has been added to the history.
     recorded_at: Option<Wall>,
-    /// Time that the sample took the event loop.
+    /// How long the sample blocked the event loop.
     cost: Duration,
     cluster: ClusterId,
-    present_members: usize,
+    /// Number of members that are alive or only suspected to be down, including this node.
+    online_members: usize,
     sightings: Vec<(Name, Sighting)>,
     notes: Vec<(Name, Note)>,
     /// Newest event at the time of the sample; the next sample reads only later events.
@@ -86,12 +89,15 @@ impl Sample {
         let at = Instant::now();
         let wall = clock::wall();
 
-        // Members do not pull records from an observer. If it kept records of its own, its reports
-        // would differ from theirs.
-        let is_believed =
+        // A node with the observer role takes no sightings. The members do not pull its records, so
+        // records of its own would make its reports differ from theirs.
+        let should_record =
             node.members().any(|(member, role, _)| member == node.id() && role > Role::Observer);
-        let sightings =
-            if is_believed { node.sightings(|name| recorder.last_host(name)) } else { Vec::new() };
+        let sightings = if should_record {
+            node.sightings(|name| recorder.last_host(name))
+        } else {
+            Vec::new()
+        };
 
         let new_events =
             node.recent_events().rev().take_while(|event| Some(event.id()) != known_event);
@@ -101,7 +107,7 @@ impl Sample {
             wall,
             recorded_at: None,
             cluster: node.cluster(),
-            present_members: node.present(),
+            online_members: node.present(),
             sightings,
             notes: new_events.flat_map(|event| notes_of(event)).collect(),
             latest_event: node.recent_events().next_back().map(|event| event.id()),
@@ -142,9 +148,10 @@ impl Availability {
         let has_jumped = previous.is_some_and(|previous| sample.has_jumped(previous));
         let has_gap = previous.is_none_or(|previous| sample.at - previous.at > MAX_GAP);
         let has_new_member =
-            previous.is_some_and(|previous| previous.present_members < sample.present_members);
+            previous.is_some_and(|previous| previous.online_members < sample.online_members);
 
-        // After a jump the correction of the clock is stale, and an exchange measures it again.
+        // After a jump, our offset from the members' clocks is no longer valid. Discard it; the
+        // exchange that is requested below measures it again.
         if has_jumped {
             tracing::debug!("availability is unknown across a sleep or a jump of the clock");
             state.clock_offset_ms = 0;
@@ -160,13 +167,15 @@ impl Availability {
             state.history.note(&name, note);
         }
 
+        // A computer whose clock has not been set since it booted cannot date its sightings.
         let now = Wall(sample.wall.0.saturating_add_signed(state.clock_offset_ms));
         if !now.is_set() {
             return;
         }
 
-        // If it is the members who moved the time back, they may have booted with clocks in the
-        // past, so the existing records keep their evidence.
+        // If time went backwards, we are about to record the same period again, so `set_clock_back`
+        // weakens the uptime recorded for it. Skip that if we only went back to follow the members:
+        // they may have booted with clocks in the past, and our records may be right.
         let is_set_back_by_members = state.clock_offset_ms <= -MAX_DRIFT_MS.cast_signed();
         if !is_set_back_by_members
             && let Some(previous) = previous
@@ -180,7 +189,7 @@ impl Availability {
     }
 }
 
-/// Returns the note of an event for each agent that it concerns.
+/// Converts an event into a note for each agent that it concerns. Most events yield no notes.
 fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
     let at = event.stamp.wall;
     let (name, kind) = match event.payload.base_kind() {
@@ -191,7 +200,8 @@ fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
         EventKind::DataConflicted { name, .. } => {
             (name, NoteKind::KeptAside { node: event.origin })
         }
-        // Unless a restore follows an accepted loss, the agent starts with an empty folder.
+        // After a user accepts a loss of data, the agent starts with an empty folder. If it is
+        // restored from a snapshot instead, the note about that restore takes precedence.
         EventKind::StateLost { name, .. } | EventKind::DataLossAccepted { name, .. } => {
             (name, NoteKind::StateLost)
         }
@@ -199,7 +209,7 @@ fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
         _ => return Vec::new(),
     };
 
-    // An aggregated event stands for the same event of further agents.
+    // One aggregated event may cover several agents.
     let mut names = event.payload.repeats().map(|repeats| repeats.names).unwrap_or_default();
     names.push(name.clone());
     names.into_iter().map(|name| (name, Note { at, kind })).collect()

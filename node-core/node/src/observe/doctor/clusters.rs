@@ -25,7 +25,7 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
         let cluster = &neighbour.cluster_name;
         let count = neighbour.members;
         let noun = if count == 1 { "member" } else { "members" };
-        evidence.push(format!("{name} belongs to the cluster “{cluster}” with {count} {noun}."));
+        evidence.push(format!("{name} belongs to “{cluster}”, which has {count} {noun}."));
     }
 
     // Other clusters are worth a warning only for a node that has not joined any cluster yet.
@@ -37,7 +37,7 @@ pub(super) fn other_clusters(facts: &DoctorFacts<'_>) -> CheckView {
 
     CheckView::new(kind, Verdict::Warn, "Computers nearby belong to other clusters")
         .with_evidence(evidence)
-        .with_fix("Ask to join one of them, on the page Computers.")
+        .with_fix("To join one of them, open the Computers page, or run `covey join`.")
 }
 
 /// Checks for nodes with another version.
@@ -61,7 +61,7 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
             .map(|node| format!("{} has an incompatible version.", facts.name(*node)));
         return CheckView::new(kind, Verdict::Fail, "A computer has an incompatible version")
             .with_evidence(incompatible_lines.chain(differing_lines).chain([own_line]))
-            .with_fix("Update Covey on the older of the two machines.");
+            .with_fix("Update Covey on the computer with the older version.");
     }
 
     if !differing_lines.is_empty() {
@@ -79,7 +79,8 @@ pub(super) fn versions(facts: &DoctorFacts<'_>) -> CheckView {
         .with_evidence([own_line])
 }
 
-/// Returns the version that each other node has stated, to a check, nearby or as a member.
+/// Returns the versions of other nodes. We learn them from responses to the doctor's probes, from
+/// nearby nodes of other clusters, and from the member list.
 fn known_versions(facts: &DoctorFacts<'_>) -> BTreeMap<NodeId, String> {
     let mut versions = BTreeMap::new();
     for peer in &facts.evidence.peers {
@@ -111,7 +112,8 @@ fn incompatible_nodes(facts: &DoctorFacts<'_>) -> Vec<NodeId> {
     nodes
 }
 
-/// Minimum clock difference for a warning: people compare times of several machines.
+/// Clock difference above which we warn, because it misleads people who compare timestamps from
+/// several machines.
 const CLOCK_WARN: Duration = Duration::from_secs(5);
 
 /// Checks the clocks of other nodes against this machine's.
@@ -164,7 +166,7 @@ pub(super) fn clocks(facts: &DoctorFacts<'_>) -> CheckView {
     let is_local_clock_wrong =
         response_count > 1 && (ahead == response_count || behind == response_count);
     let title =
-        if is_local_clock_wrong { "The clock of this machine is wrong" } else { "Clocks differ" };
+        if is_local_clock_wrong { "This computer's clock is wrong" } else { "Clocks differ" };
     let fix = "Let the system set its clock from the network, on Linux by `sudo timedatectl \
                set-ntp true`.";
     CheckView::new(CheckKind::Clock, verdict, title).with_evidence(evidence).with_fix(fix)
@@ -193,7 +195,7 @@ pub(super) fn identity(facts: &DoctorFacts<'_>) -> CheckView {
         if !multicast_works {
             let title = "A copy of this computer's identity would not be noticed";
             return CheckView::new(kind, Verdict::Unknown, title).with_evidence([
-                "Copies are noticed by multicast, which does not pass.".to_owned(),
+                "Covey finds copies by multicast, which doesn't work here.".to_owned(),
             ]);
         }
 
@@ -203,7 +205,7 @@ pub(super) fn identity(facts: &DoctorFacts<'_>) -> CheckView {
     let uptime = format_duration(Duration::from_millis(duplicate.up_ms));
     CheckView::new(kind, Verdict::Fail, "Another computer has this computer's identity")
         .with_evidence([format!(
-            "The machine at {} proved that it holds this computer's key; it had been running for \
+            "The computer at {} proved that it holds this computer's key; it had been running for \
              {uptime}.",
             duplicate.address
         )])

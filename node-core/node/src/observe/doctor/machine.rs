@@ -29,48 +29,49 @@ pub(crate) enum Firewall {
 pub(crate) struct MachineEvidence {
     /// Firewall that appears to be enabled, if detected.
     pub(crate) firewall: Option<Firewall>,
-    /// Programs that hold configured ports of this node, as far as visible.
+    /// Our configured ports that another program occupies, each with a description of that program.
+    /// Programs that we cannot identify are left out.
     pub(crate) holders: Vec<(u16, String)>,
     /// Program that holds the multicast port exclusively, if visible.
     pub(crate) multicast_holder: Option<String>,
-    /// Source address that this machine uses in packets to another node, by the address of that
-    /// node.
+    /// Maps each peer's address to the local address from which this machine sends packets to it.
     pub(crate) sources: BTreeMap<IpAddr, IpAddr>,
 }
 
 /// Collects the evidence. Reads files, so it must not run on a runtime thread.
 ///
-/// `cannot_receive` is `true` if another program holds the multicast port.
+/// `is_multicast_port_taken` is `true` if another program holds the multicast port.
 pub(crate) fn collect_evidence(
     ports: &[PortReport],
     peers: &[IpAddr],
-    cannot_receive: bool,
+    is_multicast_port_taken: bool,
 ) -> MachineEvidence {
     let mut holders = Vec::new();
     for report in ports {
         // Port 0 asks for any free port, so it cannot be taken.
         let port = report.configured_port;
         let is_taken = port != 0 && report.bound_port != Some(port);
-        if is_taken && let Some(program) = holder(TCP, port) {
+        if is_taken && let Some(program) = find_port_holder(TCP, port) {
             holders.push((port, program));
         }
     }
 
-    let multicast_holder = if cannot_receive { holder(UDP, MULTICAST_PORT) } else { None };
+    let multicast_holder =
+        if is_multicast_port_taken { find_port_holder(UDP, MULTICAST_PORT) } else { None };
 
     let mut sources = BTreeMap::new();
     for &peer in peers {
-        if let Some(address) = source(peer) {
+        if let Some(address) = source_address(peer) {
             sources.insert(peer, address);
         }
     }
 
-    MachineEvidence { firewall: firewall(), holders, multicast_holder, sources }
+    MachineEvidence { firewall: detect_firewall(), holders, multicast_holder, sources }
 }
 
-/// Returns the source address of packets to `peer`. A connected UDP socket has it before any packet
-/// is sent.
-fn source(peer: IpAddr) -> Option<IpAddr> {
+/// Returns the local address from which packets to `peer` are sent. Connecting a UDP socket makes
+/// the kernel choose that address without sending anything.
+fn source_address(peer: IpAddr) -> Option<IpAddr> {
     /// Any port: the route does not depend on it.
     const PORT: u16 = 9;
 
@@ -91,14 +92,15 @@ const MULTICAST_PORT: u16 = 5353;
 #[derive(Clone, Copy, Debug)]
 struct PortTables {
     tables: [&'static str; 2],
-    /// State of listening sockets.
+    /// Value of the state column for a listening socket: `0A` is `TCP_LISTEN`, and `07` marks an
+    /// unconnected UDP socket.
     state: &'static str,
 }
 
 const TCP: PortTables = PortTables { tables: ["/proc/net/tcp", "/proc/net/tcp6"], state: "0A" };
 const UDP: PortTables = PortTables { tables: ["/proc/net/udp", "/proc/net/udp6"], state: "07" };
 
-/// Returns the inode of the listening socket at each of `ports` that has one.
+/// Maps each of `ports` on which something listens to the inode of the listening socket.
 ///
 /// Returns `None` on systems other than Linux, where only a connection attempt could reveal a
 /// listener.
@@ -111,7 +113,8 @@ pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
 
     let mut inodes = BTreeMap::new();
     for &port in ports {
-        if let Some(inode) = tables.iter().find_map(|table| listener(table, port, TCP.state)) {
+        if let Some(inode) = tables.iter().find_map(|table| listener_inode(table, port, TCP.state))
+        {
             inodes.insert(port, inode);
         }
     }
@@ -119,7 +122,7 @@ pub(crate) fn tcp_listeners(ports: &[u16]) -> Option<BTreeMap<u16, u64>> {
 }
 
 /// Detects the firewall by its configuration or runtime files; the rules are readable only by root.
-fn firewall() -> Option<Firewall> {
+fn detect_firewall() -> Option<Firewall> {
     if cfg!(windows) {
         return Some(Firewall::Windows);
     }
@@ -138,10 +141,10 @@ fn firewall() -> Option<Firewall> {
 
 /// Returns the program that holds a port, as `name (process 12)`. Works only on Linux; programs of
 /// other users are visible only to root.
-fn holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String> {
+fn find_port_holder(PortTables { tables, state }: PortTables, port: u16) -> Option<String> {
     let inode = tables.into_iter().find_map(|path| {
         let table = fs::read_to_string(path).ok()?;
-        listener(&table, port, state)
+        listener_inode(&table, port, state)
     })?;
 
     // The tables do not name the process, so search the open files of all processes for the socket.
@@ -167,19 +170,20 @@ fn has_open_file(process: &Path, target: &Path) -> bool {
     descriptors.flatten().any(|entry| fs::read_link(entry.path()).is_ok_and(|link| link == target))
 }
 
-/// Returns the inode of the socket with this port and state.
-fn listener(table: &str, port: u16, listen_state: &str) -> Option<u64> {
+/// Searches the text of a `/proc/net` table for a socket with this port and state, and returns its
+/// inode.
+fn listener_inode(table: &str, port: u16, listen_state: &str) -> Option<u64> {
     const INODE_COLUMN: usize = 9;
 
     let port_suffix = format!(":{port:04X}");
     for line in table.lines() {
-        let columns: Vec<&str> = line.split_whitespace().collect();
-        let [_slot, local_address, _remote_address, state, ..] = columns.as_slice() else {
-            continue;
-        };
+        // A line begins with the slot, the local address, the remote address and the state. Each
+        // `nth(1)` skips a column, so the first yields the local address and the second the state.
+        let mut columns = line.split_whitespace();
+        let has_port = columns.nth(1).is_some_and(|address| address.ends_with(&port_suffix));
 
-        if local_address.ends_with(&port_suffix) && *state == listen_state {
-            return columns.get(INODE_COLUMN)?.parse().ok();
+        if has_port && columns.nth(1) == Some(listen_state) {
+            return line.split_whitespace().nth(INODE_COLUMN)?.parse().ok();
         }
     }
 
@@ -196,15 +200,15 @@ mod tests {
             0: 0100007F:125C 0100007F:9999 01 00000000:00000000 00:00000000 00000000     0        0 11 1 0\n   \
             1: 00000000:125C 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 22 1 0\n";
 
-        assert_eq!(listener(table, 4_700, TCP.state), Some(22));
-        assert_eq!(listener(table, 4_701, TCP.state), None);
+        assert_eq!(listener_inode(table, 4_700, TCP.state), Some(22));
+        assert_eq!(listener_inode(table, 4_701, TCP.state), None);
     }
 
     #[test]
     fn packets_to_this_machine_come_from_its_own_address() {
         let loopback = IpAddr::from(Ipv4Addr::LOCALHOST);
 
-        assert_eq!(source(loopback), Some(loopback));
+        assert_eq!(source_address(loopback), Some(loopback));
     }
 
     #[cfg(target_os = "linux")]
@@ -213,7 +217,7 @@ mod tests {
         let socket = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let port = socket.local_addr().unwrap().port();
 
-        let holder = holder(TCP, port).unwrap();
+        let holder = find_port_holder(TCP, port).unwrap();
 
         assert!(holder.contains(&format!("(process {})", std::process::id())), "{holder}");
     }

@@ -14,9 +14,9 @@ use covey_types::NodeId;
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict, facts::port_usage};
 
-/// Advice that ends a fix for multicast.
+/// Sentence that is appended to the suggested fixes for multicast.
 const WORKAROUND: &str =
-    "Connecting by address always works: add the computer by its address on the page Computers.";
+    "Connecting by address always works: add the computer by its address on the Computers page.";
 
 /// Checks for an active network interface.
 pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
@@ -32,7 +32,8 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
             .collect();
         evidence.dedup();
         if evidence.is_empty() {
-            evidence.push("No interface but loopback has an address.".to_owned());
+            evidence
+                .push("No network interface has an IP address, apart from loopback.".to_owned());
         }
 
         return CheckView::new(kind, Verdict::Fail, "No network connection")
@@ -50,7 +51,8 @@ pub(super) fn interfaces(facts: &DoctorFacts<'_>) -> CheckView {
     // of its own network. A single node has no use for it.
     let status = &facts.views.status;
     if status.nodes_known > 1 {
-        evidence.push(format!("Witness of a failover: {}.", status.witness.description()));
+        evidence
+            .push(format!("Network check before a failover: {}.", status.witness.description()));
     }
 
     CheckView::new(kind, Verdict::Ok, "Connected to a network").with_evidence(evidence)
@@ -117,23 +119,28 @@ fn report_blocked_multicast(
         let fix = "Allow Covey in System Settings, under Privacy & Security, Local Network, and \
                    start it again. If it is not listed there, run `covey node` in Terminal, which \
                    needs no consent.";
-        return CheckView::new(kind, verdict, "macOS may keep Covey from the local network")
-            .with_evidence(evidence)
-            .with_fix(fix);
+        return CheckView::new(
+            kind,
+            verdict,
+            "macOS may be blocking Covey's access to the local network",
+        )
+        .with_evidence(evidence)
+        .with_fix(fix);
     }
 
     let addresses: BTreeSet<_> = blocked.iter().map(|check| check.group).collect();
     let groups = addresses.iter().map(IpAddr::to_string).collect::<Vec<_>>().join(" and ");
     let commands = facts.firewall_commands("udp", "5353");
     let fix =
-        format!("Let UDP port 5353 from and to {groups} pass this machine's firewall{commands}.");
-    CheckView::new(kind, verdict, "Multicast is blocked on this machine")
+        format!("Allow UDP port 5353 from and to {groups} in this computer's firewall{commands}.");
+    CheckView::new(kind, verdict, "Multicast is blocked on this computer")
         .with_evidence(evidence)
         .with_fix(format!("{fix} {WORKAROUND}"))
 }
 
-/// Returns `true` for the error of a program that macOS keeps from the local network (Apple,
-/// TN3179). Apple's internal interfaces, which have only IPv6, may report it at any time.
+/// Returns `true` if sending failed the way it does when the user has not granted Local Network
+/// access on macOS (Apple, TN3179). Only IPv4 counts, because Apple's internal IPv6-only interfaces
+/// may report the same error even with that permission.
 fn lacks_consent(check: &MulticastCheck) -> bool {
     /// `EHOSTUNREACH`, with its number on macOS.
     const ERROR: &str = "No route to host (os error 65)";
@@ -141,15 +148,16 @@ fn lacks_consent(check: &MulticastCheck) -> bool {
     check.group.is_ipv4() && check.send_error.as_deref() == Some(ERROR)
 }
 
-/// Returns the number of reachable nodes on other machines if no node was announced by multicast.
+/// Counts the reachable nodes on other machines whose multicast announcements we should have heard.
+/// Returns 0 if we heard any announcement, because the network then does deliver multicast.
 fn count_unannounced(facts: &DoctorFacts<'_>) -> usize {
     let peers = &facts.evidence.peers;
     if peers.iter().any(|peer| peer.announced.is_some()) {
         return 0;
     }
 
-    // Nodes at excluded addresses do not count, because this node asks for announcements only where
-    // it listens.
+    // We ask for announcements only on the addresses in our `listen` setting, so we expect none
+    // from a node that we reach through another address.
     peers
         .iter()
         .filter(|peer| is_remote(peer) && peer.result.is_ok())
@@ -221,6 +229,8 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
             continue;
         }
 
+        // The peer has tried to connect back to our two ports: for joining (lobby) and for members
+        // (fabric).
         let Some((lobby, fabric)) = answer.reached else {
             unchecked_lines.push(format!("{name} responds, but did not check the ports."));
             continue;
@@ -228,7 +238,7 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
 
         let peer_lines = describe_blocked_ports(facts, &name, [lobby, fabric]);
         if peer_lines.is_empty() {
-            open_lines.push(format!("{name} reached both ports of this machine."));
+            open_lines.push(format!("{name} reached both ports of this computer."));
         }
         blocked_lines.extend(peer_lines);
     }
@@ -240,8 +250,8 @@ pub(super) fn firewall(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, verdict, "Other computers cannot reach this one")
             .with_evidence(blocked_lines.into_iter().chain(open_lines))
             .with_fix(format!(
-                "Let TCP ports {ports} pass this machine's firewall{commands}. If they do, look at the \
-                 firewall of the other machine."
+                "Open TCP ports {ports} in this computer's firewall{commands}. If they are open, \
+                 check the other computer's firewall."
             ));
     }
 
@@ -296,10 +306,12 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
             Err(CheckFailure::Version) => continue,
         };
 
-        // Without an announcement the node is currently offline.
+        // A node that neither responds nor announces itself is simply offline.
         let Some(announced_ip) = peer.announced else { continue };
         let announcement =
             format!("{} is announced by multicast at {announced_ip}", facts.name(peer.node));
+
+        // The failure counts only if we tried the address that the node announces.
         if peer.was_asked_as_announced() {
             unreachable_lines.push(format!("{announcement}, {failure}."));
         } else {
@@ -312,8 +324,8 @@ pub(super) fn one_way(facts: &DoctorFacts<'_>) -> CheckView {
         return CheckView::new(kind, verdict, "Some computers are found but unreachable")
             .with_evidence(unreachable_lines)
             .with_fix(
-                "Let TCP ports 4700 and 4701 pass the firewall of that machine, or the ports that \
-                 this check names there.",
+                "Open TCP ports 4700 and 4701 in that computer's firewall, or the ports that \
+                 `covey doctor` shows there.",
             );
     }
 
@@ -337,7 +349,7 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
     let kind = CheckKind::Members;
     let others: Vec<_> = facts.views.nodes.iter().filter(|row| !row.this).collect();
     if others.is_empty() {
-        return CheckView::new(kind, Verdict::Unknown, "This cluster has no other members")
+        return CheckView::new(kind, Verdict::Unknown, "This cluster has no other computers")
             .with_evidence(["There are no connections to check.".to_owned()]);
     }
 
@@ -362,28 +374,31 @@ pub(super) fn members(facts: &DoctorFacts<'_>) -> CheckView {
     }
 
     if !blocked_lines.is_empty() {
-        return CheckView::new(kind, Verdict::Fail, "A member is online but unreachable")
+        return CheckView::new(kind, Verdict::Fail, "A computer is online but unreachable")
             .with_evidence(blocked_lines.into_iter().chain(offline_lines))
             .with_fix(
-                "Let the port of Covey pass the firewalls of both machines: TCP port 4701, or the \
-                 one that this check names there.",
+                "Open Covey's port in the firewalls of both computers: TCP port 4701, or the port \
+                 that `covey doctor` shows there.",
             );
     }
 
     if !offline_lines.is_empty() {
-        return CheckView::new(kind, Verdict::Warn, "Some members are offline")
+        return CheckView::new(kind, Verdict::Warn, "Some computers are offline")
             .with_evidence(offline_lines)
             .with_fix(
                 "Start Covey there, or check the network. If a computer is gone for good, remove \
-                 it on the page Computers.",
+                 it on the Computers page.",
             );
     }
 
-    CheckView::new(kind, Verdict::Ok, "All members are connected")
-        .with_evidence([format!("{connected_count} of {} other members are online.", others.len())])
+    CheckView::new(kind, Verdict::Ok, "All computers are connected").with_evidence([format!(
+        "{connected_count} of {} other computers are online.",
+        others.len()
+    )])
 }
 
-/// Describes the sign that a disconnected member is online; `None` without such a sign.
+/// Describes a member that is evidently online although we have no connection to it, which points
+/// to a firewall. Returns `None` if nothing shows that it is online.
 fn describe_blockage(facts: &DoctorFacts<'_>, member: NodeId) -> Option<&'static str> {
     let peers = &facts.evidence.peers;
 

@@ -21,13 +21,14 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
             verdict = Verdict::Fail;
             evidence.push(format!("Covey has no port {usage}."));
             fix = Some(
-                "Start Covey with an address of this machine as `listen` in covey.toml or \
+                "Start Covey with an address of this computer as `listen` in covey.toml or \
                  `--listen`, or without either."
                     .to_owned(),
             );
             continue;
         };
 
+        // Port 0 in the configuration accepts any free port.
         if port.configured_port == 0 || port.configured_port == bound_port {
             evidence.push(format!("Covey uses port {bound_port} {usage}."));
             continue;
@@ -59,8 +60,8 @@ pub(super) fn ports(facts: &DoctorFacts<'_>) -> CheckView {
 
     let title = match verdict {
         Verdict::Unknown | Verdict::Ok => "Covey uses its configured ports",
-        Verdict::Warn => "Another program uses a port of Covey",
-        Verdict::Fail => "Covey lacks a port",
+        Verdict::Warn => "Another program uses one of Covey's ports",
+        Verdict::Fail => "Covey couldn't open a port",
     };
     let check = CheckView::new(CheckKind::Port, verdict, title).with_evidence(evidence);
     match fix {
@@ -81,7 +82,7 @@ fn check_listen_addresses(facts: &DoctorFacts<'_>) -> Option<CheckView> {
         format!("{} has {}, which `listen` leaves out.", address.interface, address.ip)
     });
     let fix = "Start Covey without `listen` in covey.toml and without `--listen`, or with an \
-               address of this machine.";
+               address of this computer.";
     Some(
         CheckView::new(CheckKind::Port, Verdict::Fail, title).with_evidence(evidence).with_fix(fix),
     )
@@ -125,9 +126,8 @@ pub(super) fn sources(facts: &DoctorFacts<'_>) -> CheckView {
     if !folder_failures.is_empty() {
         let title = "Other instances on this computer cannot be found";
         return CheckView::new(kind, Verdict::Warn, title).with_evidence(folder_failures).with_fix(
-            "Remove what is there if it is not needed, or name another folder with `same_machine = \
-             \"PATH\"` in covey.toml and start Covey again. The folder is tried again all the \
-             time.",
+            "Remove what is there if it is not needed, or name another folder with `same_machine \
+             = \"PATH\"` in covey.toml and start Covey again. Covey keeps trying the folder.",
         );
     }
 

@@ -368,7 +368,7 @@ fn other_clusters_are_named() {
 
     let check = case.assert_only(CheckKind::OtherCluster, Verdict::Ok);
 
-    assert!(check.evidence[0].contains("belongs to the cluster “other”"), "{check:?}");
+    assert!(check.evidence[0].contains("belongs to “other”"), "{check:?}");
 }
 
 #[test]
@@ -381,7 +381,7 @@ fn lone_node_beside_a_cluster_is_advised_to_join() {
 
     let check = report.checks.iter().find(|check| check.kind == CheckKind::OtherCluster).unwrap();
     assert_eq!(check.verdict, Verdict::Warn);
-    assert!(check.fix.as_ref().unwrap().contains("Ask to join"));
+    assert!(check.fix.as_ref().unwrap().contains("To join one of them"));
 }
 
 #[test]
@@ -408,7 +408,7 @@ fn clock_skew_blames_the_local_clock_if_all_peers_agree() {
     case.evidence.peers.push(PeerCheck { node: NodeId([3; 32]), ..second });
     let check = case.assert_only(CheckKind::Clock, Verdict::Fail);
 
-    assert_eq!(check.title, "The clock of this machine is wrong");
+    assert_eq!(check.title, "This computer's clock is wrong");
 }
 
 #[test]

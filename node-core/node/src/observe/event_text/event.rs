@@ -26,8 +26,9 @@ use super::{
     agent, count_noun, duration,
 };
 
-/// Describes how often a coalesced event occurred, or how much earlier a single event occurred that
-/// was recorded late. Returns `None` for all other events.
+/// Describes the repetitions that were merged into one event, such as "5 times in 2 min". A single
+/// occurrence that was recorded late yields a text like "30 s earlier". Returns `None` for ordinary
+/// events.
 pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
     let Repeats { times, since, names } = event.payload.repeats()?;
     let span = duration(event.stamp.wall.0.saturating_sub(since.0));
@@ -107,10 +108,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 0 => String::new(),
                 _ => format!(" with {}", count_noun(*agents, "agent")),
             };
-            sentence![
-                origin,
-                format!(" joined from the cluster {from}{with_agents}; other data is archived")
-            ]
+            sentence![origin, format!(" joined from “{from}”{with_agents}; other data is archived")]
         }
         EventKind::AgentConflicted { name } => {
             sentence![origin, " could not bring ", agent(name), ": the name is in use"]
@@ -193,13 +191,13 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
         EventKind::DataHistoryShed { name, count } => {
             let shed_text =
-                format!(" ran out of room, and deleted {count} of the old snapshots of ");
+                format!(" ran out of space, and deleted {count} of the old snapshots of ");
             sentence![origin, shed_text, agent(name)]
         }
         EventKind::LeftoversEvicted { count } => {
             sentence![
                 origin,
-                format!(" ran out of room, and deleted {count} of its folders of leftover files")
+                format!(" ran out of space, and deleted {count} of its folders of leftover files")
             ]
         }
         EventKind::DataDiscarded { name, snapshot } => {
@@ -207,7 +205,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![origin, discard_text, agent(name)]
         }
         EventKind::DataReplaced { name, by, restored } => {
-            let verb = if *restored { " restored files of " } else { " put files into " };
+            let verb = if *restored { " restored files of " } else { " imported files into " };
             sentence![by, verb, agent(name)]
         }
         EventKind::DataOperationFailed { name, reason } => {
@@ -462,7 +460,11 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         }
         EventKind::PersonAnswered { question, answer, in_time } => {
             let outcome = if *in_time { "answered" } else { "not answered in time" };
-            let answer = answer.as_ref().map_or("", Excerpt::as_str);
+            let answer = match answer.as_ref().map_or("", Excerpt::as_str) {
+                "true" => "yes",
+                "false" => "no",
+                other => other,
+            };
             sentence![format!("Question {question} {outcome}"), detail(answer)]
         }
 
@@ -521,8 +523,8 @@ fn program(name: &Name) -> Sentence {
     }
 }
 
-/// Describes a move. The cause precedes the agent, so that a client can put several agents behind
-/// one cause.
+/// Describes a move. The cause comes first in the sentence, so that a client can state it once and
+/// then list all agents that moved because of it.
 fn agent_moved(name: &Name, from: &NodeId, to: &NodeId, cause: MoveCause) -> Sentence {
     let plain_move = sentence![agent(name), " moved from ", from, " to ", to];
 
@@ -545,7 +547,7 @@ fn agent_moved(name: &Name, from: &NodeId, to: &NodeId, cause: MoveCause) -> Sen
     sentence![from, fate_of_old_host, "; ", agent(name), " moved to ", to]
 }
 
-/// Describes the downtime of a move, with tenths below ten seconds; empty if it is unknown.
+/// Describes the downtime of a move, such as " in 2.5 s"; empty if it is unknown.
 fn describe_downtime(downtime_ms: Option<u64>) -> String {
     match downtime_ms {
         None => String::new(),
@@ -570,7 +572,8 @@ fn agent_exited(name: &Name, node: &NodeId, reason: &ExitReason, next: AgentPhas
         AgentPhase::Starting => ", restarting",
         AgentPhase::Running => ", running again",
         AgentPhase::BackingOff => ", restarting after a delay",
-        AgentPhase::Finished => ", finished",
+        AgentPhase::Finished if reason.is_clean() => ", finished",
+        AgentPhase::Finished => ", not restarted",
         AgentPhase::Failed => ", restart limit reached",
         AgentPhase::Migrating | AgentPhase::Arriving | AgentPhase::Stopping => "",
     };

@@ -37,6 +37,16 @@ fn first_start_and_generated_secret_need_no_internal_term() {
 }
 
 #[test]
+fn approval_is_answered_with_yes_or_no() {
+    for (answer, shown) in [("true", "yes"), ("false", "no"), ("7", "7")] {
+        let answered =
+            json!({ "kind": "person_answered", "question": 1, "answer": answer, "in_time": true });
+
+        assert_eq!(text(&answered), format!("Question 1 answered: {shown}"));
+    }
+}
+
+#[test]
 fn time_is_left_to_the_client_and_is_utc_in_plain_text() {
     let missed_event =
         json!({ "kind": "schedule_missed", "schedule": "backup", "planned": 1_000, "count": 1 });

@@ -1,8 +1,8 @@
 //! Clock offset between this node and the other nodes.
 //!
-//! Measured as in Cristian, *Probabilistic Clock Synchronization*, 1989: the remote clock is read
-//! at half the round-trip time. The result is the median, so among three or more clocks a single
-//! wrong one affects only its own node.
+//! Measured as in Cristian, *Probabilistic Clock Synchronization*, 1989: we assume that the peer
+//! read its clock halfway through the round trip. We take the median over the peers, so that with
+//! three or more nodes, only the node whose clock is wrong reports an offset.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +31,8 @@ impl PeerQuery for ClockQuery {
 /// Returns the median offset of the other clocks in milliseconds; positive if they are ahead, and
 /// `None` without a response.
 ///
-/// `rotation` rotates the selection of the peers that are queried.
+/// Only a few peers are queried, starting at index `rotation`. The caller increments it each time,
+/// so that all peers get a turn.
 pub(super) async fn offset(rpc: &NodeRpc, rotation: usize) -> Option<i64> {
     let peers = rpc.peers();
     let count = peers.len().min(MAX_PARALLEL_QUERIES);
@@ -57,8 +58,8 @@ fn offset_of(peer_time: Wall, sent_at: Wall, round_trip: Duration) -> i64 {
     difference_ms.saturating_sub(one_way_ms)
 }
 
-/// Returns the median. Of two middle values, the one nearer zero is chosen, since either may be
-/// wrong.
+/// Returns the median. With two middle values we cannot tell which clock is wrong, so we choose the
+/// one that is closer to ours.
 fn median(offsets: &mut [i64]) -> Option<i64> {
     offsets.sort_unstable();
 
@@ -68,7 +69,7 @@ fn median(offsets: &mut [i64]) -> Option<i64> {
     }
 
     let lower = offsets.get(offsets.len() / 2 - 1).copied()?;
-    Some(if lower.abs() < upper.abs() { lower } else { upper })
+    Some(if lower.unsigned_abs() < upper.unsigned_abs() { lower } else { upper })
 }
 
 #[cfg(test)]
@@ -92,6 +93,7 @@ mod tests {
     fn one_wrong_clock_among_three_peers_is_not_blamed_locally() {
         assert_eq!(median(&mut [1, 90_000, -2]), Some(1));
         assert_eq!(median(&mut [90_000, 3]), Some(3));
+        assert_eq!(median(&mut [i64::MIN, 3]), Some(3));
         assert_eq!(median(&mut []), None);
     }
 }

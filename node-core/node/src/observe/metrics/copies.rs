@@ -1,7 +1,8 @@
 //! Copies of the metric histories of other members, which are read while those members are off.
 //!
-//! Each history is copied by two members, its *keepers*. Every node works out from the list of
-//! members whose keeper it is, and pulls the new bytes from those *owners* every ten seconds.
+//! The node that measured a history is its *owner*, and the two members that copy it are its
+//! *keepers*. Every node works out from the member list which histories it has to keep, and pulls
+//! the new bytes from their owners every ten seconds.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,10 +34,12 @@ const KEEPERS: usize = 2;
 /// Maximum number of exchanges with an owner per interval. They carry 8 MiB, which is a month of
 /// metrics of a quiet computer.
 const MAX_EXCHANGES: usize = 32;
-/// Intervals after which a replaced keeper deletes its copy: a day, so that the stand-in for a
-/// computer that is off every night keeps its files.
-const SURPLUS_INTERVALS: u32 = 8_640;
-/// Free bytes below which copies pause, well before the node's own stores run out of space.
+/// Number of intervals, a day's worth, for which we keep a copy after other members have become its
+/// keepers. A node that stands in every night for a sleeping computer thus need not download the
+/// whole history each time.
+const MAX_UNASSIGNED_INTERVALS: u32 = 8_640;
+/// Copying pauses when the disk has less free space than this, well before the node's own stores
+/// run out.
 const MIN_FREE_BYTES: u64 = 16 * volume::MIN_FREE_BYTES;
 
 /// Folder with one history for each copied member.
@@ -91,8 +94,8 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
     // Owners whose copy was complete after the previous interval.
     let mut complete = BTreeSet::new();
-    // For each member, the number of intervals in which it was up and had other keepers.
-    let mut surplus = BTreeMap::<NodeId, u32>::new();
+    // For each member, how many intervals it has been online since we were last one of its keepers.
+    let mut unassigned_intervals = BTreeMap::<NodeId, u32>::new();
 
     while ticks.next().await {
         let Ok(members) = base.requests.read(Node::nodes).await else { return };
@@ -101,16 +104,19 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
         let mut owners = Vec::new();
         for member in members.iter().filter(|member| member.state == NodeState::Alive) {
             if keepers_of(member.id, &candidates).contains(&base.id) {
-                surplus.remove(&member.id);
+                unassigned_intervals.remove(&member.id);
                 owners.push(member.id);
             } else {
-                *surplus.entry(member.id).or_default() += 1;
+                *unassigned_intervals.entry(member.id).or_default() += 1;
             }
         }
 
-        // Delete the copies of former members, and the copies that have long been surplus.
+        // Delete the copies of former members, and those that we have not been responsible for in a
+        // day.
         let mut kept: Vec<NodeId> = members.iter().map(|member| member.id).collect();
-        kept.retain(|id| surplus.get(id).is_none_or(|count| *count < SURPLUS_INTERVALS));
+        kept.retain(|id| {
+            unassigned_intervals.get(id).is_none_or(|count| *count < MAX_UNASSIGNED_INTERVALS)
+        });
         let folder = copies.clone();
         let has_room = spawn_blocking(move || {
             folder.retain(&kept);
@@ -126,7 +132,9 @@ pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
     }
 }
 
-/// Updates the copy of the history of `owner`, and returns `owner` if the copy is then complete.
+/// Updates our copy of `owner`'s history, and returns `owner` if the copy is then complete.
+/// `is_complete` says whether it was complete last time, in which case only recent files are
+/// compared.
 async fn update(
     rpc: &NodeRpc,
     owner: NodeId,
@@ -154,7 +162,8 @@ async fn update(
     None
 }
 
-/// Returns `true` if a member is up, and trusted to answer for others.
+/// Returns `true` for this node, and for online members whose role is high enough that we trust
+/// them to serve another member's metrics.
 pub(crate) fn may_keep_copies(member: &NodeView) -> bool {
     member.this || (member.state == NodeState::Alive && member.role >= Role::Worker)
 }
@@ -167,7 +176,8 @@ fn candidate(member: &NodeView) -> Option<KeeperCandidate> {
     Some(KeeperCandidate { id: member.id, is_portable: member.portable })
 }
 
-/// Returns the members that follow `owner` in the ring of ids, stationary ones first.
+/// Chooses the keepers of `owner`'s history: the members with the next higher ids, wrapping around.
+/// Laptops are chosen only if there are too few stationary computers.
 fn keepers_of(owner: NodeId, candidates: &[KeeperCandidate]) -> Vec<NodeId> {
     let mut others: Vec<_> = candidates.iter().filter(|other| other.id != owner).collect();
     // `false` sorts first, so the ids above the owner's id precede the ids that wrap around.

@@ -45,8 +45,9 @@ pub(super) struct CollectedMetrics {
     pub(super) elapsed_s: u64,
     pub(super) load: MachineLoad,
     pub(super) sensors: SensorReadings,
+    /// One sample for each entry of `agents`, in the same order, followed by the node's sample.
     pub(super) samples: Vec<Sample>,
-    /// Samples of jobs, which have the metrics of agents.
+    /// Samples of jobs. They use the same metrics as agents, such as `AgentCpu`.
     pub(super) jobs: Vec<Sample>,
     /// CPU usage of everything but agents and jobs, in percent of one CPU.
     pub(super) other_percent: f32,
@@ -68,7 +69,8 @@ impl MetricsCollector {
         excluded: &Names,
     ) -> CollectedMetrics {
         let machine = self.sampler.sample(&self.folder);
-        // Response times are read only in the last second of each slice, the shortest stored span.
+        // Reading the response times resets them, so we read them only at the end of each slice,
+        // the ten-second unit in which metrics are stored.
         let is_end_of_slice = (second + 1).is_multiple_of(Recorder::SLICE_SECONDS);
         let mut agents = oldest_of_each_name(self.host.measure(is_end_of_slice));
         let job_measures = self.host.measure_jobs();
@@ -95,8 +97,9 @@ impl MetricsCollector {
         }
         let other_percent = machine.busy - cpu_percent(&samples) - cpu_percent(&jobs);
 
-        // The increases are left out after a stall that is too long to spread them over its
-        // seconds, because they would appear as one peak.
+        // After a short stall, the recorder spreads the growth of a counter over the missed
+        // seconds. After a long stall it cannot, and the growth would show as one huge peak, so
+        // leave it out.
         let mut values = machine_metrics(&machine);
         if let Some(previous) = &previous
             && let Some(span) = span
@@ -109,7 +112,7 @@ impl MetricsCollector {
         values.push((Metric::Messages, totals.messages));
         values.push((Metric::Errors, totals.errors));
         if let Some(offset) = clock_offset {
-            values.push((Metric::ClockOffset, millis(offset)));
+            values.push((Metric::ClockOffset, signed_to_f32(offset)));
         }
 
         let load = machine.load;
@@ -136,6 +139,7 @@ impl PreviousCounters {
     }
 }
 
+/// Selects the figures that the alert rules check.
 fn node_vitals(values: &[(Metric, f32)], agents: &[AgentMeasure]) -> Vitals {
     Vitals {
         cpu: value_of(values, Metric::Cpu),
@@ -295,14 +299,14 @@ fn gpu_metrics(gpus: &[GpuReading]) -> Vec<(Metric, f32)> {
     values
 }
 
-/// Returns the readings that the node publishes; `network` is in bytes per second.
+/// Returns the readings that this node shares with the members; `network` is in bytes per second.
 fn sensor_readings(machine: &MachineMeasure, network: Option<f32>) -> SensorReadings {
     let volume = machine.volume.filter(|(_, total)| *total > 0);
     SensorReadings {
         temperature_c: machine.temperature_c,
         disk_mib: volume.map(|(_, total)| mib(total)),
         disk_used_mib: volume.map(|(free, total)| mib(total.saturating_sub(free))),
-        network_bytes_per_s: network.map(whole),
+        network_bytes_per_s: network.map(truncate_to_u64),
         gpus: machine.gpus.clone(),
     }
 }
@@ -311,7 +315,7 @@ fn mib(bytes: u64) -> u32 {
     u32::try_from(bytes >> 20).unwrap_or(u32::MAX)
 }
 
-/// Returns the sample of the jobs of one name, whose usage was measured over `span`.
+/// Returns one sample for all jobs with this name. `job` is their combined usage during `span`.
 fn job_sample(name: Name, job: JobMeasure, span: Duration) -> Sample {
     let mut values = Vec::new();
     if let Some(cpu) = job.cpu {
@@ -329,7 +333,7 @@ fn job_sample(name: Name, job: JobMeasure, span: Duration) -> Sample {
     clippy::cast_sign_loss,
     reason = "a rate is not negative, and far below the limit"
 )]
-fn whole(rate: f32) -> u64 {
+fn truncate_to_u64(rate: f32) -> u64 {
     rate as u64
 }
 
@@ -347,7 +351,7 @@ fn increase(count_now: u64, count_before: u64) -> f32 {
     to_f32(count_now.saturating_sub(count_before))
 }
 
-/// Returns the CPU time of a span in percent of one CPU.
+/// Converts `cpu_ms` of CPU time, used within `span`, to percent of one CPU.
 fn cpu_share(cpu_ms: u64, span: Duration) -> f32 {
     to_f32(cpu_ms) / span.as_secs_f32().max(0.001) / 10.0
 }
@@ -366,6 +370,6 @@ pub(super) fn to_f32(value: u64) -> f32 {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "samples are stored with seven significant digits")]
-fn millis(value: i64) -> f32 {
+fn signed_to_f32(value: i64) -> f32 {
     value as f32
 }

@@ -20,10 +20,11 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::mirror::MirrorQuery;
 
-/// Maximum size of the files of minutes in bytes. The other two tiers together may take as much.
+/// Maximum total size of the minutes tier in bytes. Each of the other two tiers may take half as
+/// much.
 ///
-/// Minutes and quarters have about 3,000 records each, and a busy agent takes 400 bytes of a
-/// record: 50 MB for a node with 20 such agents.
+/// The two coarser tiers hold about 3,000 records each, and a busy agent adds 400 bytes to every
+/// record. A node with 20 such agents thus needs about 50 MB.
 pub const MAX_LEN: u64 = 256 << 20;
 /// Number of days that can be queried.
 pub(crate) const RETAINED_DAYS: u32 = 31;
@@ -64,7 +65,7 @@ pub(super) struct MetricHistory {
     max_len: u64,
 }
 
-/// Returns the length in seconds of the records that are `age_s` seconds old.
+/// Returns the resolution, in seconds, at which metrics from `age_s` seconds ago are still stored.
 pub(crate) fn resolution_s(age_s: u64) -> u64 {
     for tier in HistoryTier::ALL {
         let layout = tier.layout();
@@ -124,7 +125,9 @@ impl MetricHistory {
     ///
     /// I/O errors; the slice is not stored.
     pub(super) fn append(&self, slice: &MetricRecord) -> io::Result<()> {
-        self.append_to(HistoryTier::Slices, None, &[slice])
+        // A slice is a fresh measurement, not merged from another file.
+        let origin = None;
+        self.append_to(HistoryTier::Slices, origin, &[slice])
     }
 
     /// Visits the records that start in a span of seconds, in any order.
@@ -137,8 +140,9 @@ impl MetricHistory {
         span: &Range<u64>,
         mut visit: impl FnMut(MetricRecord),
     ) -> io::Result<()> {
-        // During a compaction, or after a crash interrupted it, the same data is in two tiers. The
-        // finer tier comes first, and records that were merged from a visited file are skipped.
+        // During a compaction, or after a crash interrupted it, the same data is in two tiers. To
+        // count it once, we read the finer tier first and remember the ids of its files. A coarser
+        // record that was merged from one of those files is then skipped.
         let mut visited = BTreeSet::new();
         for tier in HistoryTier::ALL {
             let period_s = tier.layout().period_s;
@@ -174,11 +178,15 @@ impl MetricHistory {
     /// Returns the end of the newest slice in `file`; `None` if the file has no intact slice.
     fn end_of(&self, file: HistoryFile) -> Option<u64> {
         let bytes = frames::read(&self.path(file)).ok()?;
-        let last_start = frames::records(&bytes, &BTreeSet::new()).map(|record| record.at).max()?;
+        let skipped_origins = BTreeSet::new();
+        let last_start = frames::records(&bytes, &skipped_origins).map(|record| record.at).max()?;
+
+        // The slice ends at the first slice boundary after its start.
         last_start.checked_add(1)?.checked_next_multiple_of(Recorder::SLICE_SECONDS)
     }
 
-    /// Appends records of one period, which were merged from the file `origin`, if any.
+    /// Appends records, which must all fall into the period of one file. For compacted records,
+    /// `origin` is the id of the finer file that they were merged from.
     fn append_to(
         &self,
         tier: HistoryTier,
@@ -197,19 +205,20 @@ impl MetricHistory {
         frames::append(&path, origin, records)
     }
 
-    /// Compacts and deletes the files beyond the limits of a tier.
+    /// Brings a tier within its limits before the file `new` is created. Surplus files are merged
+    /// into the next tier, and deleted.
     fn make_room_for(&self, new: HistoryFile) -> io::Result<()> {
         let layout = new.tier.layout();
         let max_len =
             if new.tier == HistoryTier::Minutes { self.max_len } else { self.max_len / 2 };
         let mut files = self.files(new.tier)?;
 
-        // Files are deleted by their count and not by their age, so that a wrong clock deletes at
-        // most one period.
+        // We limit the number of files instead of their age. If the clock jumps a year ahead, every
+        // file looks too old, but the jump then costs only one file.
         while files.len() as u64 > layout.retained || self.len_of(&files) > max_len {
             let expired = files.remove(next_to_expire(&files, new));
 
-            // The file is deleted in any case, since a full disk needs the space.
+            // Delete the file even if compacting fails, because the cause may be a full disk.
             if let Some(next) = layout.next
                 && let Err(error) = self.compact(expired, next)
             {
@@ -225,8 +234,9 @@ impl MetricHistory {
     fn compact(&self, file: HistoryFile, next: HistoryTier) -> io::Result<()> {
         let bytes = frames::read(&self.path(file))?;
 
+        let skipped_origins = BTreeSet::new();
         let mut merged = BTreeMap::new();
-        for record in frames::records(&bytes, &BTreeSet::new()) {
+        for record in frames::records(&bytes, &skipped_origins) {
             let start = record.at - record.at % next.layout().record_s;
             merged.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
         }
@@ -274,8 +284,9 @@ impl MetricHistory {
 
 /// Returns the index of the file that has to go to make room for `new`; usually 0, the oldest.
 ///
-/// A clock that was ahead leaves files of future periods. These files go first, but only after the
-/// corrected clock has also written the period before `new`.
+/// A clock that was ahead leaves files dated in the future, which would never become the oldest, so
+/// they go first. But it could also be the current clock that is wrong. We trust it only once the
+/// period just before `new` has a file too.
 fn next_to_expire(files: &[HistoryFile], new: HistoryFile) -> usize {
     let has_previous_period = files.iter().any(|file| file.period + 1 == new.period);
     if !has_previous_period {

@@ -88,7 +88,8 @@ struct MetricsState {
 
 /// Value of `clock_offset` while no offset is known.
 const UNKNOWN: i64 = i64::MIN;
-/// Time of a sample within its second, as far as possible from the neighbouring seconds.
+/// We sample in the middle of each second, so that jitter does not push a sample into a
+/// neighbouring second.
 const SAMPLE_OFFSET_MS: u64 = 500;
 /// Interval between two comparisons of clocks.
 const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
@@ -185,10 +186,11 @@ impl Monitor {
             agents,
         } = collected;
 
+        // Add the custom metrics that the agents have reported themselves.
         let mut state = self.0.metrics.lock();
         let at = std::time::Instant::now();
         state.reported.remove_expired(at);
-        // The samples of agents come first, in the order of their counters.
+        // `samples` begins with one sample for each of `agents`, in the same order.
         for (sample, agent) in samples.iter_mut().zip(&agents) {
             sample.values.extend(state.reported.values(&agent.name, agent.epoch, at));
         }
@@ -197,6 +199,8 @@ impl Monitor {
         let second = now.wall.0 / 1_000;
         samples.extend(jobs.into_iter().chain(self.0.disks.samples()));
         self.0.store.record_elapsed(second, elapsed_s, samples);
+
+        // Also record which other programs keep the machine busy.
         for program in self.0.programs.lock().measure(second, other_percent) {
             let source = MetricSource::Program(program.name);
             self.0.store.recorder().record_mean(
@@ -207,12 +211,14 @@ impl Monitor {
             );
         }
 
+        // Evaluate the alert rules, some of which need values that were just recorded.
         vitals.readings.extend(self.0.store.recorder().readings(self.0.me, &values.alert_rules));
 
         let mut state = self.0.metrics.lock();
         state.load = Some((load, sensors));
         state.breaches = state.evaluator.judge(now, &vitals, values);
 
+        // Update the running totals for Prometheus.
         for agent in &agents {
             if let Some(latency) = &agent.latency {
                 state.latency.entry(agent.name.clone()).or_default().merge(latency);
@@ -237,8 +243,9 @@ impl Monitor {
     }
 }
 
-/// Starts the collection of metrics in the data folder `data_dir`, the comparison of clocks and the
-/// notifications, and answers the queries of members.
+/// Starts the tasks that collect metrics, copy the histories of other members, measure disks and
+/// compare clocks. Also registers the handlers for the members' queries. The history is stored
+/// under `data_dir`.
 pub(crate) fn start(
     base: &Base,
     rpc: &NodeRpc,
@@ -359,8 +366,8 @@ fn latest(me: NodeId, recorder: &Recorder) -> Vec<(Subject, Vec<(Metric, f32)>)>
     subjects
 }
 
-/// Returns the average over the last `seconds` of each metric that has a current value, and its
-/// change from the average over the `seconds` before.
+/// Averages each metric that has a current value over the last `seconds`. The result also shows the
+/// trend: the difference from the average over the preceding period of the same length.
 pub(super) fn averages(
     me: NodeId,
     recorder: &Recorder,
@@ -369,8 +376,9 @@ pub(super) fn averages(
     let Some(span) = recorder.span() else { return Vec::new() };
 
     let seconds = u64::from(seconds);
-    let recent = recorder.summarise(span.end.saturating_sub(seconds)..span.end, |_| true);
-    let earlier = recorder.summarise(recent.at.saturating_sub(seconds)..recent.at, |_| true);
+    let all_sources = |_: &MetricSource| true;
+    let recent = recorder.summarise(span.end.saturating_sub(seconds)..span.end, all_sources);
+    let earlier = recorder.summarise(recent.at.saturating_sub(seconds)..recent.at, all_sources);
 
     let mut subjects = Vec::new();
     for source in recorder.sources() {

@@ -61,7 +61,7 @@ pub(super) fn text(
     for metric in Metric::ALL.iter().filter(|metric| metric.kind() == MetricKind::Value) {
         text.built_in_metric(*metric, latest);
     }
-    text.own_metrics(latest);
+    text.custom_metrics(latest);
     text.agent_counters(agents);
     text.latency_histograms(latency);
 
@@ -94,7 +94,11 @@ pub(crate) struct PrometheusText(pub(crate) String);
 impl PrometheusText {
     /// Writes the `HELP` and `TYPE` lines of a metric.
     pub(crate) fn head(&mut self, name: &str, doc: &str, kind: &str) {
-        self.write(format_args!("# HELP {name} {}\n# TYPE {name} {kind}\n", escaped(doc, false)));
+        let escape_quotes = false;
+        self.write(format_args!(
+            "# HELP {name} {}\n# TYPE {name} {kind}\n",
+            escaped(doc, escape_quotes)
+        ));
     }
 
     /// Writes a gauge without labels.
@@ -103,12 +107,14 @@ impl PrometheusText {
         self.line(name, &[], float(value));
     }
 
-    /// Merges pages, given as pairs of a node's name and its page, and labels each sample with its
-    /// node. The format demands that a metric is declared once, and that all of its samples follow.
+    /// Merges the pages of several nodes, given as `(node name, page)`, and adds a `node` label to
+    /// each sample. The pages cannot just be concatenated: Prometheus requires each metric to be
+    /// declared once, with all its samples right after. It calls such a group a *family*.
     pub(crate) fn merge(pages: &[(String, String)]) -> Self {
         let mut families: BTreeMap<&str, Self> = BTreeMap::new();
         for (node, page) in pages {
-            let node = escaped(node, true);
+            let escape_quotes = true;
+            let node = escaped(node, escape_quotes);
             let mut name = "";
             let mut is_declared = false;
 
@@ -137,10 +143,11 @@ impl PrometheusText {
 
     /// Writes one sample.
     pub(crate) fn line(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
+        let escape_quotes = true;
         self.write(format_args!("{name}"));
         for (index, (label, label_value)) in labels.iter().enumerate() {
             let open = if index == 0 { '{' } else { ',' };
-            self.write(format_args!("{open}{label}=\"{}\"", escaped(label_value, true)));
+            self.write(format_args!("{open}{label}=\"{}\"", escaped(label_value, escape_quotes)));
         }
         let close = if labels.is_empty() { "" } else { "}" };
         self.write(format_args!("{close} {value}\n"));
@@ -168,8 +175,9 @@ impl PrometheusText {
         }
     }
 
-    /// Writes the metrics that agents report themselves; their names are labels.
-    fn own_metrics(&mut self, latest: &[(Subject, Vec<(Metric, f32)>)]) {
+    /// Writes the custom metrics that agents report. They all share one Prometheus metric, and are
+    /// told apart by a `name` label.
+    fn custom_metrics(&mut self, latest: &[(Subject, Vec<(Metric, f32)>)]) {
         const NAME: &str = "covey_agent_metric";
 
         let mut is_declared = false;

@@ -26,7 +26,8 @@ use crate::rpc::MAX_BODY_LEN;
 const MAX_UNWRITTEN: usize = 90;
 /// Bytes of records after which a response ends.
 const PAGE_LEN: usize = MAX_BODY_LEN / 2;
-/// Number of workloads that are selected by their CPU time, and again by their memory.
+/// A `Load` query includes this many workloads (agents, jobs and programs) with the most CPU time,
+/// and as many with the most memory.
 const TOP_WORKLOADS: usize = 8;
 
 /// Metrics in memory and on disk. All methods may block.
@@ -64,7 +65,8 @@ impl MetricStore {
         MutexGuard::map(self.recent.lock(), |recent| &mut recent.recorder)
     }
 
-    /// Records the samples of a second since the Unix epoch, whose counts took `elapsed_s` seconds.
+    /// Records the samples taken at the Unix time `second`. Their counts cover the last `elapsed_s`
+    /// seconds, which is more than one after a stall.
     pub(super) fn record_elapsed(&self, second: u64, elapsed_s: u64, samples: Vec<Sample>) {
         self.write(|recorder| recorder.record(second, elapsed_s, samples));
     }
@@ -75,16 +77,17 @@ impl MetricStore {
         self.record_elapsed(second, 1, samples);
     }
 
-    /// Writes the open slice, before the node stops.
+    /// Writes the current, unfinished slice. Called when the node stops.
     pub(crate) fn close(&self) {
         self.write(|recorder| Vec::from_iter(recorder.finish()));
     }
 
-    /// Writes the slices that `complete` takes from the recorder, after those that still wait.
-    fn write(&self, complete: impl FnOnce(&mut Recorder) -> Vec<MetricRecord>) {
+    /// Runs `update` on the recorder, and writes the finished slices that it returns. Slices left
+    /// over from a failed write go first.
+    fn write(&self, update: impl FnOnce(&mut Recorder) -> Vec<MetricRecord>) {
         let _writing = self.writing.lock();
         let mut recent = self.recent.lock();
-        let slices = complete(&mut recent.recorder);
+        let slices = update(&mut recent.recorder);
         if slices.is_empty() {
             return;
         }
@@ -121,7 +124,8 @@ impl MetricStore {
         let is_selected = |source: &MetricSource| query.sources.has(source) || top.contains(source);
         let points_per_source = u64::from(query.window.count) * query.metrics.len().max(1) as u64;
 
-        // Beyond the limit, records are only counted, so that the refusal can state the full size.
+        // Once the query exceeds `MAX_POINTS`, we stop collecting but keep counting, so that the
+        // refusal can say how large it is.
         let mut sources = BTreeSet::new();
         let mut points = 0;
         let mut steps = BTreeMap::new();
@@ -142,6 +146,7 @@ impl MetricStore {
 
     /// Returns the agents, jobs and programs that used the most CPU time or memory in the window.
     fn top_workloads(&self, query: &SeriesQuery) -> io::Result<BTreeSet<MetricSource>> {
+        // The workloads are all sources that a `Load` query does not select anyway.
         let mut whole = MetricRecord::new(query.window.from);
         self.visit(query, |source| !query.sources.has(source), |record| whole.add(&record))?;
 
@@ -159,7 +164,8 @@ impl MetricStore {
         Ok(top)
     }
 
-    /// Visits records that contain each requested measurement of the window exactly once.
+    /// Calls `visit` with the records in the query's window, from memory and from disk. A
+    /// measurement that is in both places is passed only once.
     fn visit(
         &self,
         query: &SeriesQuery,
@@ -168,7 +174,7 @@ impl MetricStore {
     ) -> io::Result<()> {
         let span = query.window.span();
         let mut visit_selected = |mut record: MetricRecord| {
-            select(&mut record, query, &is_selected);
+            retain_requested(&mut record, query, &is_selected);
             if span.contains(&record.at) && !record.sources.is_empty() {
                 visit(record);
             }
@@ -181,7 +187,8 @@ impl MetricStore {
         let recent = self.recent.lock();
         let step = u64::from(query.window.step.max(1));
 
-        // A step that is not a whole number of slices needs single seconds, which only memory has.
+        // A step such as 3 s cannot be built from ten-second slices. Use the single seconds in
+        // memory as far back as they reach, and the disk only for the time before.
         if !step.is_multiple_of(Recorder::SLICE_SECONDS)
             && let Some(live) = recent.recorder.span()
         {
@@ -231,7 +238,7 @@ fn page(steps: BTreeMap<u64, MetricRecord>, from: u64) -> io::Result<MetricRespo
 }
 
 /// Removes the sources and metrics that a query does not ask for.
-fn select(
+fn retain_requested(
     record: &mut MetricRecord,
     query: &SeriesQuery,
     is_selected: impl Fn(&MetricSource) -> bool,

@@ -24,7 +24,7 @@ use super::{TraceSpan, TraceSummary};
 
 /// Maximum number of spans in memory: a thousand requests of ten steps take some 3 MB.
 const MAX_SPANS: usize = 10_000;
-/// Maximum number of traces in memory: twenty times as many as are listed.
+/// Maximum number of traces in memory, which is twenty times as many as the user sees in a list.
 const MAX_TRACES: usize = 2_000;
 /// Maximum number of spans of one trace.
 const MAX_SPANS_OF_TRACE: usize = 1_000;
@@ -32,8 +32,8 @@ const MAX_SPANS_OF_TRACE: usize = 1_000;
 const MAX_TEXT: usize = 200;
 /// Maximum encoded size of a span without its texts, in bytes.
 const SPAN_OVERHEAD: usize = 200;
-/// Maximum number of traces in a response: twice as many as are listed, since each node knows other
-/// traces.
+/// Maximum number of traces in a response. This is twice as many as the user sees in a list,
+/// because each node knows different traces, and their responses are merged.
 const MAX_SUMMARIES: usize = 200;
 /// Maximum number of spans that wait for the collector; the default of OpenTelemetry.
 const MAX_OUTGOING: usize = 2_048;
@@ -41,17 +41,17 @@ const MAX_OUTGOING: usize = 2_048;
 /// every kind of request, and low enough to cost little under load.
 const NEW_TRACES: Quota = Quota { count: 10, per: Duration::from_secs(1), burst: 10 };
 
-// The spans of a trace travel in one frame.
+// All spans of a trace must fit into one response.
 const _: () =
     assert!(MAX_SPANS_OF_TRACE * (2 * MAX_TEXT + SPAN_OVERHEAD) < crate::rpc::MAX_BODY_LEN);
 
-/// Traces as far as this node measured them; cheap to clone.
+/// The spans that this node has measured, grouped by trace; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Traces(Arc<TracesInner>);
 
 #[derive(Debug)]
 struct TracesInner {
-    /// Zero of the clock of `new_traces`.
+    /// Instant from which the rate limiter `new_traces` measures time.
     started: Instant,
     state: Mutex<TracesState>,
 }
@@ -80,7 +80,8 @@ pub(super) struct OutgoingSpans {
 /// Span that has begun.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OpenSpan {
-    /// Context for the messages of this step.
+    /// Context to attach to the messages sent during this span, so that their spans become its
+    /// children.
     pub(crate) context: TraceContext,
     parent: Option<SpanId>,
     start_us: u64,
@@ -104,10 +105,12 @@ impl Traces {
         Self(Arc::new(TracesInner { started: Instant::now(), state: Mutex::default() }))
     }
 
-    /// Begins a trace; `None` beyond the rate of new traces.
+    /// Begins a new trace, and returns its root span; `None` if the rate limit `NEW_TRACES` is used
+    /// up.
     pub(crate) fn begin(&self) -> Option<OpenSpan> {
         let now = self.0.started.elapsed().saturating_nanos();
-        let is_admitted = self.0.state.lock().new_traces.take(now, &NEW_TRACES, 1) == 1;
+        let granted_tokens = self.0.state.lock().new_traces.take(now, &NEW_TRACES, 1);
+        let is_admitted = granted_tokens == 1;
         if !is_admitted {
             return None;
         }
@@ -190,7 +193,8 @@ impl TracesState {
             }
         }
 
-        // Most traces have a single span, and an empty vector would grow to four at once.
+        // Most traces have a single span, but the first push to an empty `Vec` would allocate room
+        // for four.
         let spans = self.traces.entry(trace).or_insert_with(|| Vec::with_capacity(1));
         if spans.is_empty() {
             self.order.push_back(trace);

@@ -1,8 +1,8 @@
 //! The current agents, schedules and secrets of the cluster, and their comparison with a plan.
 //!
-//! `covey_import` compares a plan with these contents, and an export describes them. That crate
-//! cannot ask the node or the container engine, so the *obstacles* (reasons against applying the
-//! plan) that depend on either are added here.
+//! `covey_import` does the basic comparison, and also uses these contents for exports. But it has
+//! no access to the node or the container engine, so the checks that need them are made here. Each
+//! failed check adds an *obstacle*: a sentence that tells the user why the plan cannot be applied.
 
 use std::collections::BTreeMap;
 
@@ -41,6 +41,8 @@ pub(crate) async fn compare(
     }
 
     let mut contents = read_for(handle, plan).await?;
+
+    // Reading the schedules needs the Raft group, so skip it for a plan that cannot own any.
     let omits_schedules =
         matches!(plan.scope, ImportScope::Listed | ImportScope::File { namespace: None, .. });
     if !omits_schedules {
@@ -48,6 +50,8 @@ pub(crate) async fn compare(
     }
 
     let mut comparison = contents.compare(plan);
+
+    // Each schedule must be valid, and must have a next run.
     for ImportedSchedule { name, cron, zone, .. } in &plan.schedules {
         let calendar = Calendar::new(cron, zone.as_deref().unwrap_or("UTC"));
         if let Err(error) = calendar.and_then(|calendar| calendar.next(clock::wall())) {
@@ -56,14 +60,19 @@ pub(crate) async fn compare(
     }
 
     for agent in &plan.agents {
+        // Refuse a compose or environment file that is reached through a symbolic link in a stack's
+        // data, because such a link could expose any file on this computer.
         comparison.obstacles.extend(grants::linked_file(handle, agent).await);
         check_update(handle, agent, &contents, &mut comparison).await?;
     }
 
-    let here = handle.view_now().await?.status.name.clone();
+    let this_computer = handle.view_now().await?.status.name.clone();
     for agent in &plan.agents {
-        // Any other computer checks its containers when it starts the agent.
-        if would_run_on(&here, agent, &contents) {
+        // Look for existing containers that would conflict with the agent. We can only see this
+        // computer's; another computer checks its own when it starts the agent.
+        if would_run_on(&this_computer, agent, &contents) {
+            // To *adopt* is to take over an existing Compose project. That project's containers
+            // will be stopped, so they are no conflict.
             let scope = match agent.adoption {
                 Some(_) => WriterScope::Adoption,
                 None => WriterScope::of(&agent.spec, handle.id()),
@@ -80,7 +89,8 @@ pub(crate) async fn compare(
     Ok((contents, comparison))
 }
 
-/// If a planned agent exists already, adds what its update means for its data to `comparison`.
+/// If a planned agent exists already, checks what the update would do to its data, and adds the
+/// findings to `comparison`.
 async fn check_update(
     handle: &NodeHandle,
     agent: &ImportedAgent,
@@ -89,9 +99,11 @@ async fn check_update(
 ) -> Result<(), PlanError> {
     let Some(old) = contents.agent(&agent.spec.name) else { return Ok(()) };
 
+    // The agent must not lose access to its data. If that holds, check that the update grants
+    // nothing for its existing mounts that the user has not asked for.
     let spec = contents.complete(&agent.spec);
-    let edit = spec.clone();
-    if let Some(error) = handle.read(move |node| node.continuity_error(&edit)).await? {
+    let new_spec = spec.clone();
+    if let Some(error) = handle.read(move |node| node.continuity_error(&new_spec)).await? {
         comparison.obstacles.push(error.to_string());
     } else {
         let review = Box::pin(grants::review(handle, agent, &old.spec, &spec, comparison)).await;
@@ -100,11 +112,13 @@ async fn check_update(
         }
     }
 
+    // Nor may the update give a service an empty folder in place of the one with its files.
     comparison.obstacles.extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
     Ok(())
 }
 
-/// Returns `true` if a planned agent may run on `computer`, or on folders that it shares.
+/// Returns `true` if a planned agent may run on `computer`. An agent on shared folders, such as a
+/// network share, counts wherever it runs, because it uses the same files everywhere.
 fn would_run_on(computer: &str, agent: &ImportedAgent, contents: &ClusterContents) -> bool {
     let old = contents.agent(&agent.spec.name);
     if agent.is_stopped || old.is_some_and(|old| old.is_stopped) {
@@ -115,7 +129,8 @@ fn would_run_on(computer: &str, agent: &ImportedAgent, contents: &ClusterContent
     agent.spec.placement.shared_folders || preferred.is_none_or(|name| name == computer)
 }
 
-/// Reads all but the schedules, with the secrets and compose texts that `plan` would replace.
+/// Reads what a comparison with `plan` needs, except for the schedules. That includes the current
+/// values of the secrets and the stored compose files that the plan would replace.
 pub(crate) async fn read_for(
     handle: &NodeHandle,
     plan: &ImportPlan,
@@ -139,15 +154,16 @@ pub(crate) async fn read_for(
     Ok(contents)
 }
 
-/// Reads all but the schedules, with the values of the secrets `opened`.
+/// Reads the agents, the computers and the names of all secrets, but not the schedules. Only the
+/// secrets in `to_decrypt` come with their values.
 pub(crate) async fn read(
     handle: &NodeHandle,
-    opened: Vec<SecretName>,
+    to_decrypt: Vec<SecretName>,
 ) -> Result<ClusterContents, PlanError> {
     let (specs, secrets) = handle
         .read(move |node| {
             let specs: Vec<AgentSpec> = node.specs().map(|spec| AgentSpec::clone(spec)).collect();
-            (specs, list_secrets(node, opened))
+            (specs, list_secrets(node, to_decrypt))
         })
         .await?;
     let views = handle.view_now().await?;
@@ -176,12 +192,16 @@ pub(crate) async fn read(
     })
 }
 
-/// Lists all secrets, with a value for each of the `opened` secrets that this node can read.
-fn list_secrets(node: &Node, opened: Vec<SecretName>) -> BTreeMap<SecretName, Option<SecretValue>> {
+/// Lists all secrets. A secret's value is included only if it is in `to_decrypt` and this node can
+/// read it.
+fn list_secrets(
+    node: &Node,
+    to_decrypt: Vec<SecretName>,
+) -> BTreeMap<SecretName, Option<SecretValue>> {
     let mut secrets: BTreeMap<_, _> =
         node.secrets().into_iter().map(|secret| (secret.name, None)).collect();
 
-    for name in opened {
+    for name in to_decrypt {
         if let Some(values) = node.secret_values(&name) {
             secrets.insert(name, Some(values.present));
         }
@@ -196,8 +216,8 @@ fn common_pin(instances: &[&AgentView]) -> Option<NodeId> {
     if instances.iter().all(|view| view.pin == pin) { pin } else { None }
 }
 
-/// Reads all agents and schedules, with the values of all secrets that this node can read. Does not
-/// wait for the Raft group.
+/// Reads all agents and schedules, with the values of all secrets that this node can read. If there
+/// is no Raft group yet, leaves out the schedules instead of waiting.
 pub(crate) async fn read_all(handle: &NodeHandle) -> Result<ClusterContents, PlanError> {
     let secrets = handle.read(Node::secrets).await?;
     let names = secrets.into_iter().map(|secret| secret.name).collect();
@@ -216,12 +236,16 @@ pub(crate) async fn schedules(handle: &NodeHandle) -> Result<Vec<ImportedSchedul
     let views = handle.view_now().await?;
 
     Ok(group.read_tasks(|state: &ClusterState| {
-        state.schedules().iter().map(|(name, entry)| schedule(name, &entry.plan, &views)).collect()
+        state
+            .schedules()
+            .iter()
+            .map(|(name, entry)| to_imported_schedule(name, &entry.plan, &views))
+            .collect()
     }))
 }
 
 /// Converts a stored schedule to the form that it has in a plan.
-fn schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> ImportedSchedule {
+fn to_imported_schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> ImportedSchedule {
     let SchedulePlan { cron, zone, missed, overlap, task, alone } = plan;
     let job = task.payload.job();
     let timeout_ms = task.stated_timeout_ms();
@@ -235,12 +259,13 @@ fn schedule(name: &Name, plan: &SchedulePlan, views: &Views) -> ImportedSchedule
         alone: *alone,
         on: job.and_then(|job| job.node).map(|node| computer_name(views, node)),
         job: job.map(|job| JobSpec { node: None, timeout_ms, ..job.clone() }),
-        task: call(task),
+        task: to_imported_task(task),
     }
 }
 
-/// Returns the call of an agent that a task stands for; `None` for a job.
-fn call(task: &NewTask) -> Option<ImportedTask> {
+/// Converts a task that calls an agent to the form that it has in a plan; `None` if the task is a
+/// job.
+fn to_imported_task(task: &NewTask) -> Option<ImportedTask> {
     let Queue::Agents(capabilities) = &task.queue else { return None };
     let TaskPayload::Call { method, params } = &task.payload else { return None };
 

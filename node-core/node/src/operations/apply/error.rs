@@ -1,4 +1,4 @@
-//! Error of the comparison and the application of a plan.
+//! Errors from comparing a plan with the cluster, or from applying it.
 
 use std::{io, path::PathBuf};
 
@@ -10,8 +10,8 @@ use crate::{base::requests::AskError, operations::backup::BackupError};
 /// Reason why a plan was not compared or applied. No step was taken, unless the node is stopping.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlanError {
-    /// An agent of this name does not belong to the file: allow its replacement.
-    #[error("an agent {name} exists already")]
+    /// An agent of this name exists, but did not come from this file: allow its replacement.
+    #[error("an agent named {name} already exists")]
     AgentExists { name: Name },
     /// The plan needs a secret that has no value: set it.
     #[error("there is no secret {name}")]

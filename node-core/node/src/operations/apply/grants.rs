@@ -1,9 +1,12 @@
-//! Grants that a plan would make although its stack has these mounts already.
+//! Checks that applying a plan gives a stack no access to local files without the user's consent.
 //!
 //! A *grant* is this computer's permission for a stack to use one of its folders or volumes as
-//! data. Any operator can write a specification, so a mount in the stored specification does not
-//! prove that a person on this computer agreed to it. Such a grant is therefore shown as a change,
-//! and blocks the plan unless the person has asked for it.
+//! data. Grants are made when a plan is applied on the stack's *home*, the computer that its paths
+//! refer to.
+//!
+//! Any operator can add a mount to a specification from another computer. That mount would not show
+//! up as a change in the next plan, so the user here would grant it without noticing. This module
+//! therefore lists such a grant as a change, and blocks the plan unless the user has asked for it.
 
 use std::io;
 
@@ -13,8 +16,10 @@ use covey_types::agent::{AgentSpec, MountClass, difference::FieldChange};
 
 use crate::NodeHandle;
 
-/// Adds these grants to the step of a `planned` stack, or to the obstacles if the person has not
-/// asked for them. `spec` is its complete specification, and `old` is the specification in effect.
+/// Finds the grants that the plan would make for mounts that the stack already has, and adds them
+/// to `comparison` as changes. A grant that the user has not asked for also becomes an obstacle.
+///
+/// `spec` is the `planned` stack's complete specification, and `old` is the one in effect.
 pub(super) async fn review(
     node: &NodeHandle,
     planned: &ImportedAgent,
@@ -31,6 +36,8 @@ pub(super) async fn review(
     let name = &spec.name;
     let host = &node.parts.host;
     let is_new_home = stored.home != project.home;
+    // Only an edit of the stored compose files refers to stored parts. A plan read from disk has
+    // none.
     let is_edit = planned.spec.document().is_some_and(|document| !document.parts.is_empty());
 
     let mut changes = Vec::new();
@@ -38,23 +45,26 @@ pub(super) async fn review(
         changes.push(change("home", "another computer", "this computer"));
     }
 
-    let stored_needs = host.grant_needs(name, stored).await?;
+    let old_needs = host.grant_needs(name, stored).await?;
     for (source, need) in host.grant_needs(name, project).await? {
         // A mount that the plan adds is among its changes already.
-        if need == GrantNeed::Access && !stored_needs.contains_key(&source) {
+        if need == GrantNeed::Access && !old_needs.contains_key(&source) {
             continue;
         }
 
-        // A person asks for a grant by choosing the class `data`. For some grants it is enough to
-        // apply a compose text.
+        // The user asks for a grant explicitly by choosing the class `data`. For some grants,
+        // applying the compose files is consent enough.
         let (root, _) = project.data_root_of(&source);
         let is_chosen = planned.mount_choices.get(root) == Some(&MountClass::Data);
-        let text_suffices = match need {
+        let applying_suffices = match need {
+            // The stack may not use the folder yet, or may not write to it.
             GrantNeed::Access => false,
+            // The data would move from Covey's own folder to the mounted path.
             GrantNeed::Fill => is_new_home || !is_edit,
+            // The folder was granted before, but is on another disk now.
             GrantNeed::Disk => true,
         };
-        let is_implied = text_suffices && planned.sources.is_some();
+        let is_implied = applying_suffices && planned.sources.is_some();
 
         if !is_chosen && !is_implied {
             comparison.obstacles.push(if is_new_home {
@@ -88,8 +98,9 @@ pub(super) async fn review(
     Ok(())
 }
 
-/// Returns an obstacle if a file of the planned text is reached through a link in the data of a
-/// stack. Applying the plan would store the target of that link where all operators can read it.
+/// Returns an obstacle if the path of a compose or environment file leads through a symbolic link
+/// in a stack's data. Such a link can point to any file on this computer, and applying the plan
+/// would store that file where all operators can read it.
 pub(super) async fn linked_file(node: &NodeHandle, planned: &ImportedAgent) -> Option<String> {
     let is_local = planned.spec.document()?.node.is_none_or(|origin| origin == node.id());
     if !is_local {

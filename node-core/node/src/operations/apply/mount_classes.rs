@@ -21,7 +21,8 @@ use crate::NodeHandle;
 
 /// Gives the mounts of each stack in a plan their classes. Changes nothing but the plan.
 pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result<(), PlanError> {
-    let contents = contents::read(node, Vec::new()).await?;
+    let no_secret_values = Vec::new();
+    let contents = contents::read(node, no_secret_values).await?;
     let here = node.view_now().await?.status.name.clone();
     Box::pin(super::stacks::examine(plan, &contents, &here)).await;
 
@@ -35,9 +36,12 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
         let stored = old.and_then(|old| project_of(&old.spec));
         let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
         let is_home = match (stored.and_then(Project::home_of_mounts), computer) {
+            // The stack has files on its home's disks, so the home changes only if the plan says
+            // so.
             (Some(home), _) => home == node.id() || project.home == Some(node.id()),
             (None, Some(chosen)) => *chosen == here,
-            // Ports and networks are expected at home, so an edit from elsewhere does not move it.
+            // The stack's ports and networks are expected on its home, so an edit from another
+            // computer does not make that computer the home.
             (None, None) => stored.and_then(|old| old.home).is_none_or(|home| home == node.id()),
         };
 
@@ -53,13 +57,14 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
             agent.check_standby_room(computer, free_bytes);
         }
 
-        // If a folder that the stack has used before is missing, then its disk is missing, so the
-        // plan must not create that folder.
+        // Missing folders are created from the plan's notes. If a folder that the stack has used
+        // before is missing, its disk is not mounted, so remove the note that would create it.
         let known = stored.map(Project::mount_sources).unwrap_or_default();
         for source in agent.mounts.iter().map(|mount| mount.source.as_str()) {
             if !is_home || known.contains(source) {
                 plan.notes.remove_folder(source);
             }
+            // The user need not create a missing file that a snapshot will restore.
             if stored.is_some_and(|stored| stored.data_path(source).is_some()) {
                 plan.notes.remove_file(source);
             }
@@ -69,8 +74,9 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
     Ok(())
 }
 
-/// Returns the name and the free bytes of the other computer with the most free space; `None` if
-/// the disk of any other computer has not been measured.
+/// Finds the standby with the most free disk space, and returns its name and free bytes. A standby
+/// is any other computer that could run the stack. Returns `None` if any of their disks has not
+/// been measured.
 fn roomiest_standby(members: &[NodeView]) -> Option<(&str, u64)> {
     let mut standbys = Vec::new();
     for member in members {
@@ -85,7 +91,8 @@ fn roomiest_standby(members: &[NodeView]) -> Option<(&str, u64)> {
     standbys.into_iter().max_by_key(|(_, free_bytes)| *free_bytes)
 }
 
-/// Gathers the facts about the sources that are new, or for which a person has chosen a class.
+/// Examines the mount sources (paths and volumes) whose class has to be decided. `stored` is the
+/// version of the stack that is in effect, and `stacks` are the other stacks on this computer.
 async fn gather(
     node: &NodeHandle,
     agent: &ImportedAgent,
@@ -113,6 +120,7 @@ async fn gather(
         // record its target as the location of the mount.
         if !facts.path.is_empty() && facts.path != *source {
             let record = stored.and_then(|old| old.mounts.get(source)).cloned().unwrap_or_default();
+            // The check covers all mount records of a project, so leave only this one in our copy.
             project.mounts = [(source.clone(), record)].into();
             if let Err(error) = node.parts.host.check_mount_links(&project).await {
                 facts.kind = MountKind::Unavailable(error.to_string());
@@ -145,8 +153,9 @@ fn is_undecided(
         return false;
     }
 
-    // Without a grant, the data is in the node's own folder, and the files at `source` say nothing
-    // about it.
+    // A data mount's files are at `source` only if this computer has granted the stack that path.
+    // Otherwise they are in Covey's own folder, and examining `source` would say nothing about
+    // them.
     let (root, _) = stored.data_root_of(source);
     stored.data_path(root).is_none_or(|path| grants.iter().any(|grant| grant.data_path == path))
 }

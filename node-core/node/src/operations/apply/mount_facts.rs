@@ -20,11 +20,12 @@ use crate::NodeHandle;
 /// Number of files at which counting ends. So many files take minutes to list on a hard disk, and
 /// each snapshot would take as long.
 const MAX_FILES: u64 = 2_000_000;
-/// Number of entries that a first look reads, to tell a folder with files from a bare mount point.
-const FIRST_FILES: u64 = 64;
-/// Timeout of a first look, which a dead network share never answers. It includes the start of a
-/// container, for a path that is closed to the node.
-const LOOK_TIMEOUT: Duration = Duration::from_mins(1);
+/// Number of entries that the first, quick probe of a source reads. That is enough to tell a folder
+/// with files from a bare mount point.
+const QUICK_PROBE_FILES: u64 = 64;
+/// Timeout of the quick probe, which would hang on a dead network share. It leaves time to start a
+/// container, which is how the node reads a path that its own user may not read.
+const PROBE_TIMEOUT: Duration = Duration::from_mins(1);
 /// Label of a container that may write to the files of stacks, such as a file manager.
 const SHARING_LABEL: &str = "covey.shares-files";
 
@@ -44,7 +45,7 @@ pub(super) async fn gather(
     let survey = match describe_computer(node, project, stacks, &mut computer).await {
         Ok(survey) => survey,
         Err(cause) => {
-            let facts = of_kind(MountKind::Unavailable(cause));
+            let facts = facts_of_kind(MountKind::Unavailable(cause));
             computer.mounts = sources.into_iter().map(|source| (source, facts.clone())).collect();
             return computer;
         }
@@ -53,30 +54,32 @@ pub(super) async fn gather(
     for source in sources {
         let name = project.engine_source(&source);
         let is_bind = name.starts_with('/');
-        // The key of an anonymous volume is not its name in the engine.
+        // Only named volumes can be looked up: the engine knows an anonymous volume by another
+        // name.
         let is_named = project.external_volumes.contains(name)
             || project.mounts.get(&source).is_some_and(|record| record.volume.is_some());
         let volume = if is_named { survey.volume(name) } else { None };
 
         let examined = match volume {
             Some(volume) => match (volume.share(), volume.folder()) {
-                (Some(address), _) => Ok(of_kind(MountKind::Share(address))),
-                (None, Err(driver)) => Ok(of_kind(MountKind::Driver(driver.to_owned()))),
+                (Some(address), _) => Ok(facts_of_kind(MountKind::Share(address))),
+                (None, Err(driver)) => Ok(facts_of_kind(MountKind::Driver(driver.to_owned()))),
                 (None, Ok(folder)) => examine(node, &computer, name, folder).await,
             },
             None if is_bind => examine(node, &computer, name, name).await,
+            // A volume that was not found in the engine has no files to examine.
             None => continue,
         };
 
-        let facts = examined.unwrap_or_else(|cause| of_kind(MountKind::Unavailable(cause)));
+        let facts = examined.unwrap_or_else(|cause| facts_of_kind(MountKind::Unavailable(cause)));
         computer.mounts.insert(source, facts);
     }
 
     computer
 }
 
-/// Fills in the free space for snapshots, the folder of the node, and the mounts of other stacks
-/// and containers. Returns the containers and volumes that the engine has listed.
+/// Fills `computer` with the free space for snapshots, the path of Covey's own folder, and the
+/// mounts of other stacks and containers. Returns the engine's list of containers and volumes.
 async fn describe_computer(
     node: &NodeHandle,
     project: &Project,
@@ -95,15 +98,16 @@ async fn describe_computer(
         others.extend(stack_mounts(name, stack));
     }
 
-    // Paths are compared without their links. Resolving a link can hang on a dead network share.
-    let node_folder = node.parts.export_targets.parent().map(text);
+    // Resolve symbolic links, so that two paths to the same folder compare as equal. This needs a
+    // timeout, because it can hang on a dead network share.
+    let node_folder = node.parts.export_targets.parent().map(path_string);
     let resolving = spawn_blocking(move || {
         for other in others.iter_mut().filter(|other| other.source.starts_with('/')) {
-            other.source = without_links(&other.source);
+            other.source = resolve_links(&other.source);
         }
-        (others, node_folder.as_deref().map(without_links))
+        (others, node_folder.as_deref().map(resolve_links))
     });
-    let Ok(Ok((others, node_folder))) = timeout(LOOK_TIMEOUT, resolving).await else {
+    let Ok(Ok((others, node_folder))) = timeout(PROBE_TIMEOUT, resolving).await else {
         return Err("a folder that another container mounts does not answer".to_owned());
     };
 
@@ -120,12 +124,12 @@ async fn examine(
     path: &str,
 ) -> Result<MountFacts, String> {
     let host = &node.parts.host;
-    let mut probe = match timeout(LOOK_TIMEOUT, host.probe_path(Path::new(path), FIRST_FILES)).await
-    {
-        Ok(Ok(probe)) => probe,
-        Ok(Err(error)) => return Err(error.to_string()),
-        Err(_elapsed) => return Err("its disk does not answer".to_owned()),
-    };
+    let mut probe =
+        match timeout(PROBE_TIMEOUT, host.probe_path(Path::new(path), QUICK_PROBE_FILES)).await {
+            Ok(Ok(probe)) => probe,
+            Ok(Err(error)) => return Err(error.to_string()),
+            Err(_elapsed) => return Err("its disk does not answer".to_owned()),
+        };
 
     let table = MountTable::read();
     if let Some(point) = table.missing_above(&probe.path) {
@@ -165,7 +169,7 @@ pub(super) async fn measure(node: &NodeHandle, facts: &mut MountFacts) {
     }
 }
 
-/// Returns the facts that the mount table has about a path without symbolic links.
+/// Looks up which disk or network share `path` is on. The path must not contain symbolic links.
 fn locate(table: &MountTable, path: &Path) -> MountFacts {
     let entry = table.containing(path);
     let kind = match (table.share_of(path), entry) {
@@ -176,20 +180,22 @@ fn locate(table: &MountTable, path: &Path) -> MountFacts {
     };
 
     MountFacts {
-        path: text(path),
-        disk: entry.map(|entry| text(&entry.point)).filter(|point| point != "/"),
-        inner_disks: table.below(path).map(text).collect(),
-        ..of_kind(kind)
+        path: path_string(path),
+        disk: entry.map(|entry| path_string(&entry.point)).filter(|point| point != "/"),
+        inner_disks: table.below(path).map(path_string).collect(),
+        ..facts_of_kind(kind)
     }
 }
 
-/// Returns the mounts of a container, unless it belongs to Covey, or to `project` under Compose.
+/// Returns the mounts of an unrelated container. Returns none for Covey's own containers, and for
+/// the containers that Compose runs for `project` itself.
 fn container_mounts(
     container: &SurveyedContainer,
     project: &Project,
     survey: &MountSurvey,
 ) -> Vec<OtherMount> {
     let stack = label(container, "com.docker.compose.project");
+    // When Covey takes a project over, it keeps the old containers for a while under this suffix.
     let original_stack = stack.map(|name| name.trim_end_matches("-before-covey"));
     let belongs_to_covey = label(container, "covey.node").is_some();
     if belongs_to_covey || original_stack == project.compose_name.as_deref() {
@@ -198,6 +204,8 @@ fn container_mounts(
 
     let name = container.names.first().map(|name| name.trim_start_matches('/'));
     let mounts = container.mounts.as_deref().unwrap_or_default();
+    // A management tool or a read-only backup is only a "caretaker": it mounts whole folder trees,
+    // but does not count as using the folders in them.
     let is_tool = label(container, SHARING_LABEL).is_some()
         || mounts.iter().any(|mount| is_engine(&mount.source));
 
@@ -238,23 +246,24 @@ fn stack_mounts(name: &Name, stack: &Project) -> Vec<OtherMount> {
         .collect()
 }
 
-/// Returns `true` if mounting `source` gives access to the engine, as a tool for containers needs.
+/// Returns `true` if mounting `source` gives access to the engine, which is the mark of a tool that
+/// manages containers.
 fn is_engine(source: &str) -> bool {
     SystemPath::of(source) == Some(SystemPath::Engine)
 }
 
-fn of_kind(kind: MountKind) -> MountFacts {
+fn facts_of_kind(kind: MountKind) -> MountFacts {
     MountFacts { kind, ..MountFacts::default() }
 }
 
 /// Resolves the symbolic links of a path, if the node may read them. Blocks.
-fn without_links(path: &str) -> String {
+fn resolve_links(path: &str) -> String {
     match fs::canonicalize(path) {
-        Ok(resolved) => text(&resolved),
+        Ok(resolved) => path_string(&resolved),
         Err(_) => path.to_owned(),
     }
 }
 
-fn text(path: &Path) -> String {
+fn path_string(path: &Path) -> String {
     path.display().to_string()
 }

@@ -1,4 +1,4 @@
-//! Steps that make the cluster equal a plan.
+//! Carries out a plan, step by step.
 //!
 //! Each step adds, changes or removes one agent or schedule. A step for an agent ends only when the
 //! agent has started, so that the agents after it can rely on it. Errors are finished sentences,
@@ -40,7 +40,7 @@ pub(crate) trait StepCommands: Send + Sync {
     /// Returns a sentence that explains an error to a person.
     fn explain(&self, error: AskError) -> String;
 
-    /// Starts a new agent.
+    /// Starts a new agent. `pin` is its preferred computer, if it has one.
     fn start_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> StepFuture<'_>;
 
     /// Moves an agent, unless that endangers its data.
@@ -104,8 +104,8 @@ async fn take_agent_step(
         return commands.remove_agent(name.clone()).await;
     };
 
-    // The step may offer folders of this computer to a stack. The offers must last until the stack
-    // has started, and are withdrawn if it has not taken them by then.
+    // The step may grant a stack the use of local folders. Until the stack starts with them, these
+    // grants are only "offers". Keep them during the step, and then withdraw the unused ones.
     let stacks = &commands.node().parts.stacks;
     let offers = stacks.hold_offers(name).await;
     let result = Box::pin(apply_agent(commands, planned, contents)).await;
@@ -115,10 +115,10 @@ async fn take_agent_step(
     result
 }
 
-/// Starts or changes an agent, with those of its secrets that differ.
+/// Starts or changes an agent, and sets the secrets whose values have changed.
 ///
-/// After a failure the secrets get their former values: the former version stays in effect, and the
-/// next comparison shows the change again.
+/// If a change fails, the former version stays in effect, so the secrets get their former values
+/// back. The next plan then shows the same change again.
 async fn apply_agent(
     commands: &dyn StepCommands,
     planned: &ImportedAgent,
@@ -151,7 +151,7 @@ async fn apply_agent(
         match old {
             Some(old) => {
                 change_agent(commands, planned, old, contents, &new_secrets).await?;
-                take_in_grants(commands, planned).await
+                restart_on_granted_folders(commands, planned).await
             }
             None => {
                 set_secrets(commands, new_secrets.clone()).await?;
@@ -178,9 +178,10 @@ async fn apply_agent(
     }
 }
 
-/// Gives secrets their former values, and restarts each instance of `old` that has changed since
-/// `before`. Such an instance has returned to the former version by itself, but may have read the
-/// new values.
+/// Gives the secrets `names` their former values after a failed update.
+///
+/// An instance that restarted during the update has returned to the `old` version by itself, but
+/// may have read the new values. So each instance whose state differs from `before` is restarted.
 async fn restore_secrets(
     commands: &dyn StepCommands,
     names: &[SecretName],
@@ -195,6 +196,7 @@ async fn restore_secrets(
             Some(Some(value)) => {
                 former_secrets.push(ImportedSecret { name: name.clone(), value: value.clone() });
             }
+            // The secret existed, but this node could not decrypt it.
             Some(None) => unreadable.push(name),
             // The secret is new, so it has no former value.
             None => {}
@@ -218,7 +220,7 @@ async fn restore_secrets(
     }
 }
 
-/// Returns `true` if an instance should run, and has not kept its state between two views.
+/// Returns `true` if an instance should run, and its state has changed between `before` and `now`.
 fn may_have_restarted(name: &Name, before: &[AgentView], now: &[AgentView]) -> bool {
     let Some(new) = now.iter().find(|view| view.id == *name) else { return false };
     let old = before.iter().find(|view| view.id == *name);
@@ -234,6 +236,7 @@ async fn set_secrets(
     secrets: Vec<ImportedSecret>,
 ) -> Result<(), String> {
     for ImportedSecret { name, value } in secrets {
+        // Without an audience, the secret's readers stay as they are.
         execute(commands, Command::SetSecret { name, value, audience: None }).await?;
     }
     Ok(())
@@ -249,7 +252,8 @@ async fn add_agent(commands: &dyn StepCommands, planned: &ImportedAgent) -> Resu
     }
 
     commands.start_agent(spec, pin).await?;
-    await_instances(commands, planned, &[]).await
+    let no_previous_instances: &[AgentView] = &[];
+    await_instances(commands, planned, no_previous_instances).await
 }
 
 /// Updates an agent, and restarts it if it has new secrets. A stopped agent stays stopped.
@@ -262,7 +266,7 @@ async fn change_agent(
 ) -> Result<(), String> {
     let spec = contents.complete(&planned.spec);
     let name = &planned.spec.name;
-    let is_same = spec == old.spec;
+    let is_same_spec = spec == old.spec;
     let is_stopped = planned.is_stopped || old.is_stopped;
     let mut previous = view_now(commands).await?.agents.clone();
 
@@ -270,6 +274,8 @@ async fn change_agent(
         execute(commands, Command::StopAgent { name: name.clone() }).await?;
     }
 
+    // `on` is the preferred computer. Set it if the plan names a different one, or if the agent has
+    // to stay on one computer and has none yet.
     let needs_pin = if planned.on.is_some() {
         planned.on != old.on
     } else {
@@ -280,7 +286,7 @@ async fn change_agent(
         commands.move_agent(name.clone(), to).await?;
     }
 
-    let spec = if is_same { None } else { Some(Box::new(spec)) };
+    let spec = if is_same_spec { None } else { Some(Box::new(spec)) };
     if !new_secrets.is_empty() {
         let secrets =
             new_secrets.iter().cloned().map(|secret| (secret.name, secret.value)).collect();
@@ -298,7 +304,7 @@ async fn change_agent(
         return Ok(());
     }
 
-    if !is_same {
+    if !is_same_spec {
         await_update(commands, name).await?;
     }
     await_instances(commands, planned, &previous).await
@@ -306,7 +312,7 @@ async fn change_agent(
 
 /// Restarts a stack that still runs on the node's own copy of a bind mount, although it has just
 /// been granted the use of the real folder.
-async fn take_in_grants(
+async fn restart_on_granted_folders(
     commands: &dyn StepCommands,
     planned: &ImportedAgent,
 ) -> Result<(), String> {
@@ -318,7 +324,7 @@ async fn take_in_grants(
     }
 
     let grants = node.parts.host.grants(name);
-    let is_in_place = project
+    let uses_real_folders = project
         .data_roots()
         .iter()
         .filter(|root| root.source.starts_with('/'))
@@ -329,7 +335,7 @@ async fn take_in_grants(
         .agents
         .iter()
         .any(|view| view.id == *name && view.should_run && view.node == Some(node.id()));
-    if is_in_place || !runs_here {
+    if uses_real_folders || !runs_here {
         return Ok(());
     }
 
@@ -373,7 +379,7 @@ async fn await_update(commands: &dyn StepCommands, name: &Name) -> Result<(), St
         match versions.into_iter().next().map(|version| version.state) {
             Some(SpecVersionState::Updating { .. }) => {}
             Some(SpecVersionState::Failed { reason, .. }) => {
-                return Err(format!("The previous version stays in effect. The new one: {reason}"));
+                return Err(format!("Covey keeps the previous version. The new version: {reason}"));
             }
             _ => return Ok(()),
         }
@@ -382,7 +388,8 @@ async fn await_update(commands: &dyn StepCommands, name: &Name) -> Result<(), St
     }
 }
 
-/// Waits until each instance runs or has done its work. The states in `previous` do not count.
+/// Waits until each instance runs or has done its work. `previous` has the instances from before
+/// the step, so that an old instance is not mistaken for its replacement.
 async fn await_instances(
     commands: &dyn StepCommands,
     planned: &ImportedAgent,
@@ -404,7 +411,8 @@ async fn await_instances(
     Ok(())
 }
 
-/// Returns `true` once an instance after `previous` has started, and an error if none will.
+/// Returns `true` once a newer instance than `previous` has started. Fails if waiting is pointless,
+/// because the agent has failed, or was stopped or removed.
 fn is_ready(
     planned: &ImportedAgent,
     previous: Option<&AgentView>,
@@ -454,7 +462,8 @@ async fn apply_schedule(
     let node = computer_id(commands, planned.on.as_deref()).await?;
     let old = contents.schedule(&planned.name);
     let zone = planned.zone.clone().or_else(|| old?.zone.clone());
-    commands.set_schedule(ImportedSchedule { zone, ..planned.clone() }, node, old.is_some()).await
+    let replace = old.is_some();
+    commands.set_schedule(ImportedSchedule { zone, ..planned.clone() }, node, replace).await
 }
 
 async fn execute(commands: &dyn StepCommands, command: Command) -> Result<(), String> {

@@ -1,4 +1,4 @@
-//! Files that a person has edited in the original folders of a stack, and that the stack lacks.
+//! Finds files that the user has edited in a stack's original folders, and gets them to the stack.
 //!
 //! The original folders are on the stack's *home* computer. While the stack runs there, a restart
 //! is enough for it to read an edited file. While it runs elsewhere, the edits form a conflicting
@@ -30,12 +30,13 @@ use super::{
 };
 use crate::NodeHandle;
 
-/// Number of paths that a person reads before a decision.
+/// Maximum number of edited paths that are shown to the user.
 const MAX_LISTED_PATHS: usize = 20;
 
-/// Edited files, and the order that gives them to a stack which has continued elsewhere.
+/// Edits that the stack does not use yet.
 struct PendingEdits {
     view: EditedFiles,
+    /// Request that merges the edits into the data of a stack that has moved to another computer.
     /// `None` if a restart suffices, or if the edits cannot be merged.
     replacement: Option<Replacement>,
 }
@@ -48,7 +49,7 @@ pub(crate) async fn list(
     Ok(find(node, name).await?.map(|edits| edits.view))
 }
 
-/// Restarts a stack with the files of [`list`], and returns them.
+/// Restarts a stack with the edited files that [`list`] finds, and returns that list.
 pub(crate) async fn send(
     node: &NodeHandle,
     running: &DataOperations,
@@ -86,8 +87,8 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
     let Some((home, agent)) = found else { return Ok(None) };
     let Runtime::Project(project) = &agent.runtime else { return Ok(None) };
 
-    // If a new snapshot fails, the existing snapshots are the best knowledge, so the search goes
-    // on.
+    // Snapshot both the original folders and the folder that the stack runs on. If a snapshot
+    // fails, carry on with the existing ones, which are the best information available.
     let views = node.view_now().await?;
     for member in &views.nodes {
         let has_folder = member.id == home || Some(member.id) == agent.node;
@@ -97,12 +98,13 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
     }
 
     let history = History::tips(node, name).await?;
-    let Ok(head) = history.select(None) else { return Ok(None) };
+    let Ok(newest) = history.select(History::NEWEST) else { return Ok(None) };
+    // Keeps the store from evicting the file lists that are fetched below.
     let _guard = node.parts.content.store().guard();
 
     let runs_at_home = agent.node == Some(home) && agent.phase == Some(AgentPhase::Running);
     if runs_at_home && let Some(since) = agent.since {
-        return edited_since(node, project, &head, since).await;
+        return edited_since(node, project, &newest, since).await;
     }
 
     let edited_side = history.all().find(|side| {
@@ -110,22 +112,24 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
         side.view.standing == SnapshotStanding::Conflict && has_edits
     });
     match edited_side {
-        Some(side) => edited_while_away(node, project, &head, side).await,
+        Some(side) => edited_while_away(node, project, &newest, side).await,
         None => Ok(None),
     }
 }
 
-/// Returns the files of read-only mounts that have changed since a service started on them. In
-/// other mounts, an edit looks like a write of the stack.
+/// Finds the files that were edited while the stack ran at home, where it started at `since`.
+///
+/// Only read-only mounts are searched. In a writable mount, the user's edits cannot be told from
+/// the stack's own writes.
 async fn edited_since(
     node: &NodeHandle,
     project: &Project,
-    head: &SelectedSnapshot,
+    newest: &SelectedSnapshot,
     since: Wall,
 ) -> Result<Option<PendingEdits>, DataOperationError> {
     let mounts = read_only_mounts(node, project, since).await;
-    let until = head.snapshot.taken;
-    let tree = fetch_pages(&node.parts.content, head).await?;
+    let until = newest.snapshot.taken;
+    let tree = fetch_pages(&node.parts.content, newest).await?;
 
     let paths =
         node.parts.content.run(move |store| modified_files(store, tree, mounts, until)).await?;
@@ -163,8 +167,10 @@ fn modified_files(
     Ok(paths.into_iter().collect())
 }
 
-/// Returns the path in a snapshot of each mount to which no service writes, with the start of its
-/// container. Containers outlive instances, but other nodes know only the start of the instance.
+/// Returns each read-only mount as its path in snapshots, and the time when its container started.
+///
+/// A container can keep running while the agent gets a new instance, so the two start times may
+/// differ. Only the home can ask the container engine; other nodes fall back to `instance_start`.
 async fn read_only_mounts(
     node: &NodeHandle,
     project: &Project,
@@ -175,10 +181,12 @@ async fn read_only_mounts(
     let mut roots = project.data_roots();
     roots.retain(|root| root.is_read_only);
 
+    // A stack from a compose file names its containers as Compose does, without a prefix.
+    let no_prefix = "";
     let mut mounts = Vec::new();
     for (name, service) in &project.services {
         let started = match &engine {
-            Some(engine) => engine.start_time(&project.container_name("", name)).await,
+            Some(engine) => engine.start_time(&project.container_name(no_prefix, name)).await,
             None => None,
         };
 
@@ -194,11 +202,11 @@ async fn read_only_mounts(
     mounts
 }
 
-/// Returns the edits in the conflicting snapshot `side`, and plans their merge into `head`.
+/// Returns the edits in the conflicting snapshot `side`, and plans their merge into `newest`.
 async fn edited_while_away(
     node: &NodeHandle,
     project: &Project,
-    head: &SelectedSnapshot,
+    newest: &SelectedSnapshot,
     side: SelectedSnapshot,
 ) -> Result<Option<PendingEdits>, DataOperationError> {
     let Some(edits) = side.snapshot.precedence.edits else { return Ok(None) };
@@ -210,7 +218,7 @@ async fn edited_while_away(
         .fetch_objects(before, &side.view.nodes, move |store| store.missing_pages(before))
         .await?;
     let edited = fetch_pages(content, &side).await?;
-    let current = fetch_pages(content, head).await?;
+    let current = fetch_pages(content, newest).await?;
 
     let plan = content.run(move |store| merge::plan(store, &edits, edited, current)).await?;
     let mut replacement = whole_tree(node, edited, SnapshotCause::Restored)?;
@@ -232,7 +240,7 @@ fn describe(project: &Project, paths: &[PathBuf], step: EditsStep) -> EditedFile
     EditedFiles { paths: listed.collect(), total: paths.len() as u64, step }
 }
 
-/// Returns a path of a snapshot as its owner knows it: below the source of its bind mount.
+/// Converts a path in a snapshot to the file's path on the home computer, which the user knows.
 fn original_path(project: &Project, path: &Path) -> String {
     for root in project.data_roots().iter().filter(|root| root.source.starts_with('/')) {
         match path.strip_prefix(&root.path).map(escape) {

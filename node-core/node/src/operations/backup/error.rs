@@ -20,8 +20,8 @@ pub enum BackupError {
     /// No reachable member has a matching snapshot.
     #[error("no reachable computer has such a snapshot of {name}")]
     NoSnapshot { name: Name },
-    /// No reachable member has the last snapshot that was taken under this version of the agent:
-    /// restore another snapshot.
+    /// A rollback needs the last snapshot taken under this version of the agent, and no reachable
+    /// member has it. Restore another snapshot instead.
     #[error(
         "no reachable snapshot of {name} is marked as before the update from version {version}"
     )]
@@ -32,7 +32,7 @@ pub enum BackupError {
     /// The member with a leftover cannot store or delete it.
     #[error("the leftover files in {folder} are not available: {reason}")]
     Leftover { folder: String, reason: String },
-    /// Several ids begin with the digits.
+    /// The abbreviated id matches more than one snapshot.
     #[error("several snapshots of {name} begin with {digits}")]
     AmbiguousId { name: Name, digits: String },
     /// The snapshot has nothing at the path.
@@ -56,29 +56,29 @@ pub enum BackupError {
     /// No agent of this name has a data folder.
     #[error("there is no agent {name} with a data folder")]
     NoDataFolder { name: Name },
-    /// The snapshot is the newest, or part of a history.
+    /// Only a conflict, or the last snapshot of a removed agent, can be discarded by hand.
     #[error("the snapshot {id} is neither a conflict nor the last of a removed agent")]
     NotDiscardable { id: String },
-    /// The stack uses all files of its original folders, or has no such folders.
+    /// The stack's original folders have no edits that it lacks, or it has no such folders.
     #[error("there are no edited files to send to {name}")]
     NoEdits { name: Name },
     /// The edited files cannot be combined with the current data: choose one side.
     #[error("the edited files cannot be sent to {name}, because {reason}")]
     EditsClash { name: Name, reason: String },
-    /// The agent does not wait for a person.
-    #[error("the agent {name} does not wait for a lost computer")]
+    /// There is no loss to accept, because the agent is not waiting for an absent computer's data.
+    #[error("the agent {name} is not waiting for a lost computer")]
     NotWaiting { name: Name },
     /// This node is already replacing or exporting the data.
-    #[error("another command works on the data of {name}")]
+    #[error("another command is working on the data of {name}")]
     InProgress { name: Name },
-    /// The agent continues with its present files.
+    /// The replacement failed, and the agent keeps its current files.
     #[error("the files of {name} were not replaced: {reason}")]
     NotReplaced { name: Name, reason: String },
-    /// The replacement was ordered, and may still take effect.
+    /// The replacement was requested, but its outcome is unknown. It may still take effect.
     #[error("the new files of {name} are not confirmed: {reason}")]
     Unconfirmed { name: Name, reason: String },
     /// The newest snapshot was exported, but the agent may have later changes.
-    #[error("it may lack the latest changes of {name}: {reason}")]
+    #[error("it may be missing the latest changes of {name}: {reason}")]
     StaleExport { name: Name, reason: String },
     /// The newest snapshot has changes that a failed update would undo.
     #[error("the files of {name} were changed by an unfinished update")]
@@ -86,7 +86,7 @@ pub enum BackupError {
     /// The folder of this computer is not suitable.
     #[error("the folder {folder} cannot be used: {reason}")]
     Folder { folder: String, reason: String },
-    /// The earlier exports of this node are no longer in their place.
+    /// This node has exported to the folder before, but those exports have disappeared.
     #[error("the earlier exports are gone, so the disk for {folder} is probably not mounted")]
     VanishedExport { folder: String },
     /// The files of an export are not those that were exported.
@@ -109,7 +109,7 @@ pub(crate) enum DataOperationError {
     #[error(transparent)]
     Refused(#[from] BackupError),
     /// The name of a new agent is taken: choose another.
-    #[error("an agent {name} exists already")]
+    #[error("an agent named {name} already exists")]
     AgentExists { name: Name },
     #[error(transparent)]
     Spec(#[from] SpecError),

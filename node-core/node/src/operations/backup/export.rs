@@ -1,4 +1,4 @@
-//! Exports: an agent with its files in a plain folder, from which any cluster continues.
+//! Exports an agent and its files to a plain folder, and imports such a folder into any cluster.
 //!
 //! ```text
 //! FOLDER/NAME/latest/agent.json    specification
@@ -68,8 +68,8 @@ struct ExportRecord {
     program_digest: Option<ContentId>,
     /// Hash of `agent.json`.
     spec_digest: ContentId,
-    /// Owners in the snapshot, which only `root` can give to `files`. With `None`, an import takes
-    /// the owners that the files have on the disk.
+    /// Owners of the files in the snapshot. They are recorded here because only `root` could set
+    /// them on the exported files. With `None`, an import takes the owners from the disk.
     owners: Option<FileOwnership>,
 }
 
@@ -104,14 +104,15 @@ async fn write_export(
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let spec = replace::data_spec(&node, &name).await?;
     check_target(&node, &folder).await?;
-    let lag = take_fresh_snapshot(&node, &name).await?;
+    let stale_reason = take_fresh_snapshot(&node, &name).await?;
 
     let history = History::tips(&node, &name).await?;
-    let newest_snapshot = history.select(None)?;
+    let newest_snapshot = history.select(History::NEWEST)?;
     let content = &node.parts.content;
     let snapshot = &newest_snapshot.snapshot;
     let files = snapshot.files.content;
 
+    // Keeps the store from evicting the fetched files before they are written.
     let _guard = content.store().guard();
     let unprotected = check_snapshot(&node, &name, &spec, snapshot).await?;
     fetch_intact(content, files, &newest_snapshot).await?;
@@ -150,7 +151,7 @@ async fn write_export(
         .await
         .map_err(|error| folder_error(&folder, error))?;
 
-    if let Some(reason) = lag {
+    if let Some(reason) = stale_reason {
         return Err(BackupError::StaleExport { name, reason }.into());
     }
 
@@ -164,8 +165,8 @@ async fn write_export(
     })
 }
 
-/// Asks the node that used the folder of an agent last for a new snapshot. Returns the reason why
-/// the newest snapshot may still lack changes, if there is one.
+/// Requests a new snapshot from the node that last used the agent's folder, if that node is online.
+/// Returns `None` if the data is now up to date, and otherwise the reason why it may not be.
 async fn take_fresh_snapshot(
     node: &NodeHandle,
     name: &Name,
@@ -181,7 +182,9 @@ async fn take_fresh_snapshot(
     Ok(lag.or(failure))
 }
 
-/// Adds the `folder` of an export to the file `targets`, and records its mounts beside that file.
+/// Records a finished export on this node. The destination is added to the file `targets`, so that
+/// a missing disk is noticed next time. The exported mounts are recorded too, so that the user can
+/// see when each was last backed up.
 fn remember(
     store: &ContentStore,
     targets: &Path,
@@ -219,7 +222,7 @@ async fn check_snapshot(
     Ok(unprotected)
 }
 
-/// Refuses the folder of an agent if the earlier exports beside it have vanished.
+/// Refuses a destination that has lost its earlier exports: its disk is probably not mounted.
 async fn check_target(node: &NodeHandle, folder: &Path) -> Result<(), DataOperationError> {
     let targets = node.parts.export_targets.clone();
     let path = folder.to_owned();
@@ -245,8 +248,8 @@ fn write(
 
     let [latest, previous, partial] = [LATEST, PREVIOUS, PARTIAL].map(|name| folder.join(name));
     let last = last_export(folder);
-    let kept_name = match &last {
-        Some(last) => lasting_name(last, record)?,
+    let archive = match &last {
+        Some(last) => archive_name(last, record)?,
         None => None,
     };
 
@@ -268,7 +271,7 @@ fn write(
     write_json(&partial.join(RECORD_FILE), record)?;
     sync_folder(&partial)?;
 
-    if let (Some(last), Some(name)) = (last, kept_name) {
+    if let (Some(last), Some(name)) = (last, archive) {
         fs::rename(last, folder.join(name))?;
     }
     fs::rename(&latest, &previous).or_else(ignore_missing)?;
@@ -276,11 +279,14 @@ fn write(
     Ok(sync_folder(folder)?)
 }
 
-/// Returns the name under which the export in `last` is kept for good, because it may be the only
-/// copy of its data; `None` if `next` continues it.
+/// Decides whether the export in `last` must be archived, and returns the archive's folder name.
 ///
-/// Fails if `next` is an older state of that data, which an import would then prefer.
-fn lasting_name(last: &Path, next: &ExportRecord) -> io::Result<Option<String>> {
+/// Normally `next` is a later state of the same data, so `last` may be rotated out, and the result
+/// is `None`. But if `last` is damaged, or comes from another agent or a diverged history, it may
+/// be the only copy of its data, and is kept for good.
+///
+/// Fails if `next` is older than `last`, because an import would then pick the older data.
+fn archive_name(last: &Path, next: &ExportRecord) -> io::Result<Option<String>> {
     let Ok(FoundExport { record, .. }) = read(last.to_owned()) else {
         return Ok(Some(format!("damaged-{}", clock::wall().0 / 1_000)));
     };
@@ -328,18 +334,18 @@ fn check_mounted(folder: &Path) -> io::Result<()> {
 fn lock(folder: &Path) -> io::Result<File> {
     folder::create_private(folder)?;
     if !folder.join(LOCK_FILE).exists() && fs::read_dir(folder)?.next().is_some() {
-        return Err(io::Error::other("it has files that are no export"));
+        return Err(io::Error::other("it contains files that are not part of an export"));
     }
 
     let file = File::create(folder.join(LOCK_FILE))?;
     match file.try_lock() {
-        Err(TryLockError::WouldBlock) => Err(io::Error::other("another export writes to it")),
+        Err(TryLockError::WouldBlock) => Err(io::Error::other("another export is writing to it")),
         // Some network file systems have no locks.
         Ok(()) | Err(TryLockError::Error(_)) => Ok(file),
     }
 }
 
-/// Starts the agents `names` of an export, or with `None` all its agents.
+/// Starts agents from the exports in `folder`: those in `names`, or all of them for `None`.
 pub(crate) async fn import(
     node: &NodeHandle,
     running: &DataOperations,
@@ -387,7 +393,7 @@ async fn select_exports(
         return Err(unusable_folder(folder, "it has no export"));
     }
 
-    current_instances(exports).map_err(|reason| unusable_folder(folder, reason))
+    drop_earlier_agents(exports).map_err(|reason| unusable_folder(folder, reason))
 }
 
 /// Describes each instance that an import will start, and what it lacks in this cluster.
@@ -401,8 +407,8 @@ async fn describe_import(
 
     let mut imported = Vec::new();
     for FoundExport { record, spec, .. } in exports {
-        // An agent gets the specification of its first replica. A replica that this specification
-        // does not have only gets its data back.
+        // Replicas are exported separately, so their specifications may differ, and the first one
+        // is used. If it has fewer replicas, the others get their data back, but are not started.
         let first = exports.iter().find(|first| first.spec.name == spec.name);
         let is_started =
             first.is_some_and(|first| first.spec.instances().any(|name| name == record.name));
@@ -428,9 +434,9 @@ async fn describe_import(
     Ok(imported)
 }
 
-/// Drops the exports that an earlier agent of the same name has left. The error names a replica
-/// without an export.
-fn current_instances(mut exports: Vec<FoundExport>) -> Result<Vec<FoundExport>, String> {
+/// Drops the exports that an earlier agent of the same name has left; they belong to a different
+/// data set. Fails if one of the replicas is then left without an export.
+fn drop_earlier_agents(mut exports: Vec<FoundExport>) -> Result<Vec<FoundExport>, String> {
     let mut by_time: Vec<&FoundExport> = exports.iter().collect();
     by_time.sort_by_key(|export| export.record.taken);
 
@@ -463,8 +469,9 @@ async fn start_exports(
 
     let mut agents = BTreeMap::<Name, NewAgent>::new();
     for FoundExport { folder, record, mut spec, spec_digest } in exports {
+        let exclude_nothing = Vec::new();
         let mut files =
-            replace::store_folder(&node, &record.name, folder.join(FILES), Vec::new()).await?;
+            replace::store_folder(&node, &record.name, folder.join(FILES), exclude_nothing).await?;
         if files.digest != record.digest || spec_digest != record.spec_digest {
             return Err(changed_export(&folder));
         }
@@ -513,8 +520,8 @@ fn changed_export(folder: &Path) -> DataOperationError {
 /// Returns the exports in a folder. The folder may hold the exports of all agents, those of one
 /// agent, or a single export.
 ///
-/// Fails if a folder cannot be read that may hold an export of one of `names`, or with `None` of
-/// any agent: a recovery must not lack an agent or a replica unnoticed.
+/// `names` are the agents that the user wants, or `None` for all. An unreadable folder is an error
+/// if it may belong to one of them, because a recovery must not silently skip an agent or replica.
 fn find_all(folder: &Path, names: Option<&[Name]>) -> io::Result<Vec<FoundExport>> {
     if folder.join(RECORD_FILE).exists() && !folder.ends_with(PARTIAL) {
         return Ok(vec![read(folder.to_owned())?]);
@@ -649,7 +656,7 @@ mod tests {
         let latest = changed(&base, 2);
         write_json(&folder.join(LATEST).join(RECORD_FILE), &latest).unwrap();
 
-        let name_before = |next| lasting_name(&folder.join(LATEST), &next);
+        let name_before = |next| archive_name(&folder.join(LATEST), &next);
 
         assert_eq!(name_before(changed(&latest, 3)).unwrap(), None);
         assert!(name_before(changed(&base, 4)).unwrap().unwrap().starts_with("other-history"));

@@ -26,6 +26,9 @@ use crate::{
     blob_transfer::{Content, ContentFetchError},
 };
 
+/// A path in a snapshot, as the content store encodes it.
+type EncodedPath = Vec<u8>;
+
 /// Maximum number of skipped paths that a download lists: more than a person scrolls through.
 const MAX_SKIPPED_PATHS: usize = 1_000;
 
@@ -154,14 +157,15 @@ pub(super) async fn fetch_intact(
     content.fetch(id, &source.view.nodes).await
 }
 
-/// Returns a tree that contains only `path` of a snapshot and the files that belong to it, and the
-/// encoded paths of this group. The chunks of the tree may not be on this node yet.
+/// Builds a tree with only `path` of a snapshot, plus any files that must be restored with it, such
+/// as a database's journal. Returns the tree, and these paths as the store encodes them. The
+/// tree's chunks may not be on this node yet.
 pub(super) async fn tree_with_only_path(
     content: &Content,
     history: &History,
     source: &SelectedSnapshot,
     path: PathBuf,
-) -> Result<(ContentId, Vec<Vec<u8>>), DataOperationError> {
+) -> Result<(ContentId, Vec<EncodedPath>), DataOperationError> {
     // Ignore a failed fetch: the local pages may cover `path`, and `graft` fails if they do not.
     if let Err(error) = fetch_pages(content, source).await {
         tracing::debug!(%error, "cannot fetch the file list of a snapshot; using the local pages");
@@ -172,7 +176,9 @@ pub(super) async fn tree_with_only_path(
     let tree = content
         .run(move |store| {
             let paths = store.file_group(id, &graft_path)?;
-            Ok((store.graft(None, id, &paths)?.content, paths))
+            // `graft` copies the paths into a base tree, which is empty here.
+            let empty_base = None;
+            Ok((store.graft(empty_base, id, &paths)?.content, paths))
         })
         .await;
 
@@ -215,7 +221,8 @@ pub(super) async fn fetch_pages(
     Ok(id)
 }
 
-/// Converts `result`. If `path` is missing, the error names the latest snapshot that has the path.
+/// Passes `result` on. If it failed because `path` is not in the snapshot, searches the history so
+/// that the error can name the latest snapshot that has the path.
 async fn with_snapshot_hint<T>(
     content: &Content,
     history: &History,
@@ -256,6 +263,7 @@ fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
             let name = escape(Path::new(path.file_name().unwrap_or_default()));
             entries.push(ListedFile { name, kind, size, modified });
         } else if let Some(subfolder) = entries.last_mut() {
+            // In depth-first order, a deeper entry belongs to the child that was listed last.
             subfolder.size = subfolder.size.saturating_add(size);
         }
     }
@@ -267,7 +275,9 @@ fn children(folder: &Path, descendants: Vec<FileInfo>) -> Vec<ListedFile> {
 pub(crate) fn check_empty(folder: &Path) -> io::Result<()> {
     match fs::read_dir(folder).map(|mut entries| entries.next()) {
         Ok(None) => Ok(()),
-        Ok(Some(_)) => Err(io::Error::other("it has files, which a download never replaces")),
+        Ok(Some(_)) => {
+            Err(io::Error::other("it is not empty, and a download never replaces files"))
+        }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(error),
     }

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::{NodeHandle, Views, base::requests::AskError, work::snapshot_catalogs};
 
-/// Snapshots of an agent, and their view.
+/// An agent's snapshots, together with their description for the user.
 #[derive(Debug)]
 pub(crate) struct History {
     pub(crate) view: DataHistory,
@@ -75,6 +75,8 @@ impl KnownData {
     fn tips(&self) -> Vec<StoredSnapshot> {
         let DataStatus { newest, conflicts, earlier, wait, .. } = &self.status;
 
+        // An agent waits if its newest data may be on an absent holder. The "offer" is the snapshot
+        // from which it could start instead.
         let mut tips = Vec::new();
         if let Some(wait) = wait
             && let Some(offer) = &wait.offer
@@ -106,28 +108,33 @@ impl KnownData {
                 SnapshotStanding::Conflict
             });
         }
+        // `status.earlier` is the data of earlier agents of this name, which have been removed.
         if status.earlier.iter().any(|stored| stored.snapshot.id() == id) {
             return Some(SnapshotStanding::Removed);
         }
 
-        // Any other snapshot gets its standing from the tip that it leads to.
+        // The snapshot is not one of those tips, so find out which tip it is an ancestor of.
         let precedes = |tip: &DataSnapshot| tip.version.may_descend_from(&snapshot.version);
         let is_removed = status.earlier.iter().any(|stored| precedes(&stored.snapshot));
-        let is_off_history =
+        let is_on_side_branch =
             is_removed || status.conflicts.iter().any(|stored| precedes(&stored.snapshot));
 
         match status.newest.as_ref().map(|newest| &newest.snapshot) {
             Some(newest) if newest.id() == id => Some(SnapshotStanding::Newest),
             Some(newest) if precedes(newest) => Some(SnapshotStanding::Earlier),
+            // No agent has the name now, so the removed agent's history counts as the main one.
             None if is_removed && !self.has_agent => Some(SnapshotStanding::Earlier),
-            _ if is_off_history => Some(SnapshotStanding::Superseded),
+            _ if is_on_side_branch => Some(SnapshotStanding::Superseded),
             _ => None,
         }
     }
 }
 
 impl History {
-    /// Returns the newest snapshot, the conflicts and the data of removed agents of every name.
+    /// The argument with which [`Self::select`] returns the newest snapshot.
+    pub(crate) const NEWEST: Option<&'static str> = None;
+
+    /// Returns [`Self::tips`] for every agent name that has data.
     pub(crate) async fn all_tips(node: &NodeHandle) -> Result<Vec<Self>, AskError> {
         let views = node.view_now().await?;
         let agents: Vec<Name> = views.agents.iter().map(|agent| agent.id.clone()).collect();
@@ -136,7 +143,8 @@ impl History {
         Ok(entries.into_iter().map(|known| Self::new(known, BTreeMap::new(), &views)).collect())
     }
 
-    /// Returns the newest snapshot, the conflicts and the data of removed agents of one name.
+    /// Returns a history of only the tips: the newest snapshot, any conflicts, and the data of
+    /// removed agents of this name. Asks no other member.
     pub(crate) async fn tips(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let name = name.clone();
         let local_data = node.read(move |node| KnownData::from_node(node, name)).await?;
@@ -144,7 +152,7 @@ impl History {
         Ok(Self::new(local_data, BTreeMap::new(), &views))
     }
 
-    /// Returns all snapshots of a name on the live members.
+    /// Asks all reachable members for their snapshots, and returns the agent's full history.
     pub(crate) async fn collect(node: &NodeHandle, name: &Name) -> Result<Self, AskError> {
         let views = node.view_now().await?;
         let net = &node.parts.net;
@@ -180,7 +188,8 @@ impl History {
         Ok(history)
     }
 
-    /// Builds the history from the local state and the `snapshots` that members reported.
+    /// Builds the history from the tips in `local_data`, and the `snapshots` that members reported.
+    /// `snapshots` is empty if no member was asked.
     fn new(
         local_data: KnownData,
         mut snapshots: BTreeMap<String, StoredSnapshot>,
@@ -245,8 +254,8 @@ impl History {
         self.view.snapshots.iter().filter_map(|view| self.selection_for(view))
     }
 
-    /// Returns the catalog of a node that has received every snapshot, also those that are later
-    /// than the newest one in the view.
+    /// Returns the catalog (the list of stored snapshots) that a node would have if it had received
+    /// them all. Unlike the view, it includes snapshots that gossip has not announced here yet.
     pub(crate) fn as_catalog(&self) -> Catalog {
         let mut by_time: Vec<&StoredSnapshot> = self.snapshots.values().collect();
         by_time.sort_by_key(|stored| stored.snapshot.taken);
@@ -283,7 +292,8 @@ pub(crate) async fn discard(
     Ok(node.execute(Command::DiscardSnapshot { name, id: selection.snapshot.id() }).await?)
 }
 
-/// Starts a waiting agent from the best reachable snapshot, and returns the wait that this ends.
+/// Gives up waiting for an absent holder, and starts the agent from the best reachable snapshot.
+/// Returns what the agent was waiting for.
 pub(crate) async fn accept_loss(
     node: &NodeHandle,
     name: Name,
@@ -311,7 +321,8 @@ fn add_copy(
     let stored = snapshots.entry(id).or_insert(StoredSnapshot { snapshot, nodes: Vec::new() });
     stored.nodes.push(member);
 
-    // The label is added after the snapshot was taken, so members may differ. The latest one wins.
+    // A snapshot is labelled "before the update" only after it was taken, so its copies may have
+    // different labels. Keep the label with the highest version.
     if let Some(label) = label
         && stored.snapshot.before_update.is_none_or(|known| known.last <= label.last)
     {
@@ -376,16 +387,16 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
     let plain_cause = match snapshot.cause {
         SnapshotCause::Running => "",
         SnapshotCause::Stopped => "at a stop",
-        SnapshotCause::Killed => "killed at its stop",
+        SnapshotCause::Killed => "killed while stopping",
         SnapshotCause::Crashed => "after a crash",
-        SnapshotCause::Put => "put in",
+        SnapshotCause::Put => "imported from a folder",
         SnapshotCause::Restored => "restored",
     };
     let cause = match snapshot.before_update {
         Some(label) => format!("before the update from version {}", label.last),
         None if snapshot.precedence.edits.is_some() => "edited in the original folders".to_owned(),
         None if snapshot.trial.is_some() => "during an update".to_owned(),
-        // On a conflict, this note would suggest that nothing else is at stake in the decision.
+        // Not for a conflict: the user might discard it, believing that only permissions differ.
         None if snapshot.amendment.count > 0 && !standing.is_undecided() => {
             "permissions or times changed".to_owned()
         }
@@ -437,7 +448,8 @@ fn risk_sentence(risk: &DataRisk, views: &Views) -> String {
         }
         DataRisk::Damaged { node } => format!("The copy on {} is damaged.", name(node)),
         DataRisk::Killed { node } => format!(
-            "The program was killed at its stop on {}: files of the newest snapshot may be half written.",
+            "The program was killed while stopping on {}: files of the newest snapshot may be \
+             half written.",
             name(node)
         ),
     }

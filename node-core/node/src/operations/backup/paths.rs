@@ -15,7 +15,7 @@ use crate::NodeHandle;
 /// Prefix of an escaped byte; two hexadecimal digits follow.
 const ESCAPE: &str = "\\x";
 
-/// Returns the folder of this computer that a text names; `~` is the home folder.
+/// Parses a local folder path that the user has typed. It must be absolute, or start with `~`.
 pub(crate) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
     let path = Path::new(text);
     let path = match (path.strip_prefix("~"), env::home_dir()) {
@@ -26,7 +26,7 @@ pub(crate) fn local_folder(text: &str) -> Result<PathBuf, BackupError> {
     if path.is_absolute() {
         Ok(path)
     } else {
-        Err(unusable_folder(&path, "its whole path is needed"))
+        Err(unusable_folder(&path, "the path must be absolute"))
     }
 }
 
@@ -35,8 +35,8 @@ pub(crate) fn unusable_folder(folder: &Path, reason: impl Display) -> BackupErro
     BackupError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
 }
 
-/// Returns the path in a snapshot of an agent that a text names; `None` for the root. A file in a
-/// bind mount of a stack can also be named by its absolute path on the stack's computer.
+/// Parses the user's path to a file in an agent's snapshots; `None` for the root. A file in a
+/// stack's bind mount can also be given by its absolute path on the stack's computer.
 pub(super) async fn snapshot_path(
     node: &NodeHandle,
     name: &Name,

@@ -1,8 +1,7 @@
-//! Protection of each mount of a stack: its newest snapshot, its second copy and its last export.
+//! Reports how well each mount of a stack is protected: by a snapshot, a second copy, an export.
 //!
-//! The class of a mount says only what should happen to its files. What this module reports is
-//! read from the snapshots that exist and from the records of exports, never inferred from the
-//! class.
+//! A mount's *class* says whether its files should be in snapshots, but not whether they really
+//! are. So this report is built from the snapshots that exist and from the records of past exports.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -29,7 +28,7 @@ pub struct MountView {
     pub class: MountClass,
     /// Reason for the class, as a phrase.
     pub reason: String,
-    /// Classes that a person can ask for, including the present one.
+    /// Classes that the user can choose, including the current one.
     pub choices: Vec<MountClass>,
     /// Path in snapshots and exports; `None` unless the class is data.
     pub data_path: Option<String>,
@@ -40,7 +39,7 @@ pub struct MountView {
     pub snapshot: Option<Wall>,
     /// `true` if two reachable computers have that snapshot, or a snapshot from shortly before.
     pub has_second_copy: bool,
-    /// Time of the newest snapshot with the mount that a reachable computer has exported. The
+    /// Time of the mount's newest exported snapshot, as far as the reachable computers know. The
     /// export may have been deleted since.
     pub backup: Option<Wall>,
 }
@@ -57,7 +56,8 @@ struct Copies {
     exports: Vec<LastExport>,
 }
 
-/// Returns the mounts of the stack `name`, followed by the volumes that only its snapshot shows.
+/// Describes the mounts of the stack `name`, followed by any volumes that are in its snapshot but
+/// not in its specification.
 pub(crate) async fn mounts(
     node: &NodeHandle,
     name: &Name,
@@ -105,7 +105,8 @@ impl Copies {
     /// Looks into the newest snapshot of a stack, and asks the live members for their exports.
     async fn find(node: &NodeHandle, name: &Name) -> Result<Self, DataOperationError> {
         let history = History::tips(node, name).await?;
-        let newest = match history.select(None) {
+        // Data that a removed agent has left behind does not count as a copy.
+        let newest = match history.select(History::NEWEST) {
             Ok(newest) if !newest.view.standing.is_undecided() => newest,
             _ => return Ok(Self::default()),
         };
@@ -152,6 +153,8 @@ impl Copies {
             .map(|export| export.taken)
             .max();
 
+        // Offer no choice for a nested mount, or for a volume that was created for this stack and
+        // so had no files to examine.
         let is_local = source.starts_with('/') || project.external_volumes.contains(source);
         let choices = match project.mounts.get(source) {
             Some(record) if is_root && (is_local || record.reason != MountReason::Unexamined) => {

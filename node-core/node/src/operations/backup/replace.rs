@@ -3,8 +3,9 @@
 //! Each operation stores the files first, and then changes the cluster by a single command. The
 //! loss of this node therefore leaves no agent stopped, or without its files.
 //!
-//! For an existing agent, that command is an *order* to replace its files. The node that has the
-//! agent's folder carries the order out, and this node waits for the outcome.
+//! For an existing agent, that command carries a `Replacement`. The node that has the agent's
+//! folder swaps the files, and this node waits for the outcome. A *tree* is a folder in the content
+//! store; the store's `guard` keeps new trees from being evicted during the operation.
 
 use std::{
     collections::BTreeMap,
@@ -36,14 +37,19 @@ use crate::{NodeHandle, base::requests::AskError};
 /// Interval between two checks of a replacement; too short for a person to notice.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Outcome of an order. The cluster itself reports its failure as a problem.
-type OrderResult = Result<(), BackupError>;
+/// Outcome of a replacement that the cluster has accepted.
+///
+/// The cluster itself reports a failed replacement as a problem. This result is nested inside the
+/// operation's result so that `DataOperations::run` does not report the failure a second time.
+type ReplacementResult = Result<(), BackupError>;
 
 /// Agent to start, with the stored files of each of its replicas.
 #[derive(Debug)]
 pub(super) struct NewAgent {
     pub(super) spec: AgentSpec,
+    /// Preferred computer, if any.
     pub(super) pin: Option<NodeId>,
+    /// Tree with the files of each replica, by the replica's name.
     pub(super) folders: BTreeMap<Name, ContentId>,
 }
 
@@ -58,14 +64,14 @@ pub(crate) async fn put(
     let outcome = running.run(node, [name.clone()], work).await?;
     deliver(node, name.clone(), outcome).await?;
 
-    Ok(History::tips(node, &name).await?.select(None)?.view)
+    Ok(History::tips(node, &name).await?.select(History::NEWEST)?.view)
 }
 
 async fn put_folder(
     node: NodeHandle,
     name: Name,
     folder: PathBuf,
-) -> Result<OrderResult, DataOperationError> {
+) -> Result<ReplacementResult, DataOperationError> {
     let spec = data_spec(&node, &name).await?;
     let _guard = node.parts.content.store().guard();
     check_layout(&spec, &folder).await?;
@@ -78,7 +84,8 @@ async fn put_folder(
     replace(&node, name, whole_tree(&node, content, SnapshotCause::Put)?).await
 }
 
-/// Refuses files that would leave all volumes of a project empty, such as those of one volume.
+/// Checks that a folder meant for a stack has the subfolder for volumes. If the user passed the
+/// contents of a single volume instead, the stack would start with all its volumes empty.
 async fn check_layout(spec: &AgentSpec, folder: &Path) -> Result<(), BackupError> {
     let Runtime::Project(project) = &spec.runtime else { return Ok(()) };
     let Some(volume) = project.data_volumes().pop_first() else { return Ok(()) };
@@ -117,8 +124,8 @@ async fn inherit_owners(
     Ok(content.run(move |store| store.inherit_owners(tree, &former, user)).await?.content)
 }
 
-/// Puts the files of a snapshot back, or only `path`, and returns that snapshot. Restoring all
-/// files of a conflict decides it.
+/// Restores a snapshot, or only `path` from it, and returns that snapshot. Restoring a conflicting
+/// snapshot as a whole resolves the conflict in its favour.
 pub(crate) async fn restore(
     node: &NodeHandle,
     running: &DataOperations,
@@ -138,7 +145,7 @@ async fn restore_snapshot(
     name: Name,
     snapshot: String,
     path: Option<PathBuf>,
-) -> Result<(SnapshotView, OrderResult), DataOperationError> {
+) -> Result<(SnapshotView, ReplacementResult), DataOperationError> {
     // Only an existing agent with a data folder can be restored.
     data_spec(&node, &name).await?;
 
@@ -162,9 +169,10 @@ async fn restore_snapshot(
     Ok((source.view, outcome))
 }
 
-/// Returns an agent to its earlier version `number`, which has `spec` and `secrets`, and restores
-/// the files from before it was updated from that version. The changes since then become a
-/// conflict.
+/// Rolls an agent and its files back to version `number`, described by `spec` and `secrets`.
+///
+/// The files come from the last snapshot taken under that version. Later changes are not deleted,
+/// but kept as a conflict.
 pub(crate) async fn roll_back(
     node: &NodeHandle,
     spec: AgentSpec,
@@ -196,7 +204,8 @@ pub(crate) async fn roll_back(
     Ok(())
 }
 
-/// Returns an order that replaces all files of an agent by the tree `content` on this node.
+/// Builds a request to replace all of an agent's files with the tree `content`. Only this node is
+/// listed as a source of the tree; the caller may add others.
 pub(super) fn whole_tree(
     node: &NodeHandle,
     content: ContentId,
@@ -206,6 +215,7 @@ pub(super) fn whole_tree(
         id: random_id()?,
         content,
         sources: vec![node.id()],
+        // No paths means all files.
         paths: Vec::new(),
         cause,
         resolves: None,
@@ -213,12 +223,12 @@ pub(super) fn whole_tree(
     })
 }
 
-/// Orders a replacement, and waits for its outcome.
+/// Submits a replacement to the cluster, and waits for its outcome.
 pub(super) async fn replace(
     node: &NodeHandle,
     name: Name,
     replacement: Replacement,
-) -> Result<OrderResult, DataOperationError> {
+) -> Result<ReplacementResult, DataOperationError> {
     let id = replacement.id;
     let command = Command::ReplaceData { name: name.clone(), replacement: Box::new(replacement) };
     match node.execute(command).await {
@@ -236,7 +246,7 @@ async fn await_outcome(
     node: &NodeHandle,
     name: Name,
     id: u64,
-) -> Result<OrderResult, DataOperationError> {
+) -> Result<ReplacementResult, DataOperationError> {
     let outcome = loop {
         let agent = name.clone();
         match node.read(move |node| node.replacement_progress(&agent, id)).await? {
@@ -255,7 +265,11 @@ async fn await_outcome(
 
 /// Passes an outcome to the client that has waited for it. The client shows a failure itself, so
 /// the problem that the cluster has opened for it is dismissed.
-pub(super) async fn deliver(node: &NodeHandle, name: Name, outcome: OrderResult) -> OrderResult {
+pub(super) async fn deliver(
+    node: &NodeHandle,
+    name: Name,
+    outcome: ReplacementResult,
+) -> ReplacementResult {
     if matches!(outcome, Err(BackupError::NotReplaced { .. }))
         && let Err(error) = node.execute(Command::DismissDataFailure { name }).await
     {
@@ -276,7 +290,7 @@ pub(crate) async fn start(
     prepare_start(node, &spec).await?;
 
     let names: Vec<Name> = spec.instances().collect();
-    running.run(node, names, start_from_folder(node.clone(), spec, pin, folder)).await
+    running.run(node, names, Box::pin(start_from_folder(node.clone(), spec, pin, folder))).await
 }
 
 /// Stores a folder, and starts each replica of a new agent with its files.
@@ -349,8 +363,8 @@ async fn begin_data_set(
     let host = &node.parts.host;
     host.begin_data_set(name, set, content).await.map_err(DataOperationError::Record)?;
 
-    // The runner's report and a following command reach the node through different queues, so the
-    // command could overtake the report.
+    // The runner reports the new snapshot to the event loop through one queue, and the start
+    // command goes through another. Wait for the report, or the command could arrive before it.
     let revision = host.catalog(name).revision;
     loop {
         let agent = name.clone();
@@ -393,10 +407,10 @@ pub(super) async fn store_folder(
             return Err(io::Error::from(io::ErrorKind::NotADirectory).into());
         }
 
-        // Files that are read at different times, such as a database and its journal, fit
-        // together only if none has changed meanwhile.
-        let first = store.put_data(&name, &source, &exclude, None)?;
-        let second = store.put_data(&name, &source, &exclude, Some(first.content))?;
+        // A program may be writing to the folder. A database and its journal, copied at different
+        // moments, would then not fit together. So make two passes, and require the same result.
+        let no_previous_tree = None;
+        let first = store.put_data(&name, &source, &exclude, no_previous_tree)?;
         if first.digest != second.digest {
             let reason = "its files changed during the copy; stop the program that writes to them";
             return Err(io::Error::other(reason).into());

@@ -15,7 +15,7 @@ use covey_types::{
 use super::{DataOperationError, paths::unusable_folder};
 use crate::NodeHandle;
 
-/// Returns the sentences for a person who has exported `spec`; none unless it is a stack.
+/// Returns the notes to show after `spec` was exported. Only stacks have any.
 pub(super) fn export_notes(spec: &AgentSpec) -> Vec<String> {
     let Some(project) = spec.compose_project() else { return Vec::new() };
 
@@ -35,8 +35,8 @@ pub(super) fn export_notes(spec: &AgentSpec) -> Vec<String> {
     notes
 }
 
-/// Returns the sentences for a person who has imported `spec`. `text_parts` are the secrets in
-/// which this cluster stores compose texts.
+/// Returns the notes to show after `spec` was imported. `text_parts` are the secrets in which this
+/// cluster stores compose texts.
 pub(super) fn import_notes(spec: &AgentSpec, text_parts: &[SecretName]) -> Vec<String> {
     let name = &spec.name;
     let mut notes = Vec::new();
@@ -46,6 +46,7 @@ pub(super) fn import_notes(spec: &AgentSpec, text_parts: &[SecretName]) -> Vec<S
         ));
     }
 
+    // The specification refers to a compose text that this cluster does not have.
     if let Some(document) = spec.document()
         && !document.parts.iter().all(|part| text_parts.contains(part))
     {
@@ -65,8 +66,9 @@ pub(super) fn import_notes(spec: &AgentSpec, text_parts: &[SecretName]) -> Vec<S
     notes
 }
 
-/// Refuses a stack that would start here without a folder that no export has. The engine would
-/// create it empty, and an application may then forget all files that were in it.
+/// Refuses to import a stack if a mounted folder is neither in the export nor on this computer.
+/// The container engine would create the folder empty, and an application such as a media library
+/// might then forget all the files that were in it.
 pub(super) async fn check_folders(
     node: &NodeHandle,
     spec: &AgentSpec,
@@ -85,7 +87,8 @@ pub(super) async fn check_folders(
         }
 
         let path = Path::new(source);
-        let probe = node.parts.host.probe_path(path, 0).await;
+        let max_files = 0; // Only its existence matters, so nothing is counted.
+        let probe = node.parts.host.probe_path(path, max_files).await;
         if probe.is_ok_and(|probe| probe.kind == PathKind::Missing) {
             let reason = format!(
                 "{} needs it, but it is neither in the export nor on this computer. Mount its disk \

@@ -22,17 +22,19 @@ use crate::{
 
 /// Timeout of a hand-over, in which agents stop and send the last changes of their data.
 const HAND_OVER_TIMEOUT: Duration = Duration::from_mins(2);
-/// Timeout for the transfer of this node's vote.
+/// Timeout for passing this node's Raft vote to another member.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(3);
 /// Interval between two checks of a drain.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Passes the agents of other users and the snapshots on, before this node leaves its cluster. With
-/// `force`, the node may leave even if some of them cannot be passed on.
+/// Prepares this node to leave its cluster, by passing its snapshots and its *foreign* agents
+/// (those of other users) to other members. With `force`, it may leave even if some cannot be
+/// passed on.
 pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<(), RetireError> {
     precondition::check(handle, Operation::Leave, force).await?;
 
-    // The history goes first: it may take long, and agents can return here after a hand-over.
+    // Copy the snapshots before handing the agents over. Copying may take long, and agents that
+    // were handed over earlier could move back here in the meantime.
     handle.parts.host.snapshot_changed_folders().await;
     if let Err(error) = last_copies::pass_on_history(handle).await {
         if !force {
@@ -43,7 +45,8 @@ pub(crate) async fn prepare_leave(handle: &NodeHandle, force: bool) -> Result<()
 
     precondition::check_hand_over(hand_over_foreign_agents(handle).await, force)?;
 
-    // An agent that has stopped for the hand-over leaves a last snapshot behind.
+    // Check again: each agent that stopped for the hand-over has made a final snapshot, which must
+    // reach another member too.
     precondition::check(handle, Operation::Leave, force)
         .await
         .map_err(RetireError::after_hand_over)?;
@@ -103,12 +106,14 @@ async fn hand_over_foreign_agents(handle: &NodeHandle) -> Result<(), RetireError
 pub(crate) async fn hand_over_before_stop(handle: &NodeHandle) -> Result<(), RetireError> {
     let limit = HAND_OVER_TIMEOUT + handle.read(Node::longest_stop_grace).await?;
 
-    // A full disk can fail either command after it has taken effect, so only the check decides.
+    // On a full disk, `HandOver` and `EndHandOver` can report an error although they took effect.
+    // So their errors are only logged, and the check below decides whether it is safe to stop.
     if let Err(error) = hand_over(handle, HandOverReason::Shutdown, limit).await {
         tracing::debug!(%error, "hand-over before the stop has reported an error");
     }
 
-    let result = precondition::check(handle, Operation::Stop, false).await;
+    let force = false;
+    let result = precondition::check(handle, Operation::Stop, force).await;
     if result.is_err()
         && let Err(error) = handle.execute(Command::EndHandOver).await
     {
@@ -121,11 +126,11 @@ pub(crate) async fn hand_over_before_stop(handle: &NodeHandle) -> Result<(), Ret
 /// Orders this node to hand over its agents within `limit`, and waits for the end of the hand-over.
 async fn hand_over(
     handle: &NodeHandle,
-    before: HandOverReason,
+    reason: HandOverReason,
     limit: Duration,
 ) -> Result<(), RetireError> {
     let actor = handle.id();
-    let command = Command::HandOver { before, limit };
+    let command = Command::HandOver { before: reason, limit };
 
     let queue = handle.messages.request_queue();
     let outcome = queue.request(|reply| DriverRequest::Command { actor, command, reply }).await?;
@@ -133,7 +138,7 @@ async fn hand_over(
     Ok(())
 }
 
-/// Passes this node's vote on, so that the remaining members keep their majority.
+/// Passes this node's Raft vote on, so that the remaining members keep their majority.
 pub(crate) async fn transfer_vote(handle: &NodeHandle) {
     if let Some(group) = handle.parts.consensus.group() {
         group.leave(VOTE_TIMEOUT).await;
@@ -184,7 +189,7 @@ pub(crate) async fn move_agents(
     Err(RetireError::HandOverIncomplete { agents })
 }
 
-/// Returns the running agents of a present member that another node can run.
+/// Returns the agents that are running on `member`, and that another node could run instead.
 fn movable_agents(node: &Node, member: NodeId) -> Vec<Name> {
     node.agents()
         .into_iter()

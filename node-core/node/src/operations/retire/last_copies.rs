@@ -1,4 +1,4 @@
-//! Snapshots that a single member stores, and their copy to the other members.
+//! Finds the snapshots that only one member stores, and copies them to other members.
 //!
 //! Before a member retires or leaves, each snapshot that only it stores is copied to a *keeper*: a
 //! live member that may store the agent's data. Results of jobs are saved too. Files that snapshots
@@ -42,7 +42,7 @@ impl SoleSnapshots {
     }
 }
 
-/// Returns the snapshots that only `member` stores, also of stopped and removed agents.
+/// Returns the snapshots that only `member` stores, including those of stopped and removed agents.
 pub(crate) async fn sole_snapshots(
     handle: &NodeHandle,
     member: NodeId,
@@ -50,7 +50,7 @@ pub(crate) async fn sole_snapshots(
     let views = handle.view_now().await?;
     let mut found = Vec::new();
     for agent in handle.read(Node::data_names).await? {
-        let history = history_with(handle, &agent, member).await?;
+        let history = history_including(handle, &agent, member).await?;
         let snapshots = retained_only_on(&history, member);
         if snapshots.is_empty() {
             continue;
@@ -72,7 +72,7 @@ pub(crate) async fn sole_snapshots(
 }
 
 /// Returns the live members other than `member`, best keeper first. Members with the newest
-/// snapshot come first; among equals, a member that is cordoned or drained comes last.
+/// snapshot come first; among equals, a member that accepts no new agents comes last.
 fn ranked_keepers(views: &Views, history: &History, member: NodeId) -> Vec<NodeId> {
     let mut others: Vec<_> = views
         .nodes
@@ -83,7 +83,8 @@ fn ranked_keepers(views: &Views, history: &History, member: NodeId) -> Vec<NodeI
     let newest = history.view.snapshots.first();
     others.sort_by_key(|node| {
         let has_newest = newest.is_some_and(|newest| newest.nodes.contains(&node.id));
-        (!has_newest, node.scheduling.is_some())
+        let is_cordoned_or_drained = node.scheduling.is_some();
+        (!has_newest, is_cordoned_or_drained)
     });
 
     others.into_iter().map(|node| node.id).collect()
@@ -98,7 +99,8 @@ pub(super) async fn stashes(
 
     let mut obstacles = Vec::new();
     for LeftoverView { id, agent, expires, .. } in leftovers {
-        // A stash is a leftover that belongs to an agent and never expires.
+        // Leftovers are files that a node has set aside for any reason. The stashes among them
+        // belong to an agent, and never expire.
         let Some(agent) = agent else { continue };
         if expires.is_some() {
             continue;
@@ -114,9 +116,12 @@ pub(super) async fn stashes(
     Some(obstacles)
 }
 
-/// Puts each file in the data folders of `member` into a snapshot or a stash. Returns a sentence
-/// for each failure and each stash.
-async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String>, RetireError> {
+/// Has `member` put every file in its data folders into a snapshot or a stash. Returns what would
+/// still be lost with the member: a message for each failure, and for each stash.
+async fn snapshot_and_stash(
+    handle: &NodeHandle,
+    member: NodeId,
+) -> Result<Vec<String>, RetireError> {
     let mut risks = Vec::new();
     for agent in handle.read(Node::data_names).await? {
         if let Some(reason) = refresh(handle, &agent, member).await? {
@@ -137,10 +142,10 @@ async fn unsaved_files(handle: &NodeHandle, member: NodeId) -> Result<Vec<String
     Ok(risks)
 }
 
-/// Copies the snapshots that only `member` stores to other members. Fails if its data folders have
-/// files that no snapshot can take along.
+/// Copies the snapshots that only `member` stores to other members. Fails if any data would still
+/// be lost with the member, such as files that snapshots exclude.
 pub(crate) async fn evacuate(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
-    let mut risks = unsaved_files(handle, member).await?;
+    let mut risks = snapshot_and_stash(handle, member).await?;
     risks.extend(copy_job_results(handle, member).await);
 
     for sole in sole_snapshots(handle, member).await? {
@@ -165,16 +170,18 @@ async fn copy_job_results(handle: &NodeHandle, member: NodeId) -> Option<String>
     None
 }
 
-/// Returns the result files of jobs that would be lost with `member`: it has them, and the
-/// submitter of the job either lacks them or is `member` itself.
+/// Returns the result files of jobs that would be lost with `member`. These are the results that it
+/// stores, and that have not reached a submitter on another computer.
 ///
-/// If this node is that member, its own jobs don't count: their files went to its own folders.
+/// If `member` is this node, the jobs that it submitted itself don't count, because their files
+/// were already written to its folders.
 pub(super) async fn undelivered_results(handle: &NodeHandle, member: NodeId) -> Vec<ContentId> {
     /// Number of trees in one request.
     const BATCH_SIZE: usize = 64;
 
     let mut by_submitter = BTreeMap::<NodeId, Vec<ContentId>>::new();
-    for job in handle.task_client().jobs(None, usize::MAX).unwrap_or_default() {
+    let from_newest = None;
+    for job in handle.task_client().jobs(from_newest, usize::MAX).unwrap_or_default() {
         if let Some(result) = job.result
             && result.node == member
         {
@@ -202,7 +209,7 @@ pub(super) async fn undelivered_results(handle: &NodeHandle, member: NodeId) -> 
 }
 
 /// Copies the snapshots that only this node stores to other members, before it leaves the cluster.
-/// Fails if an agent that stays behind would lose some.
+/// Fails if an agent that stays in the cluster would lose snapshots.
 pub(super) async fn pass_on_history(handle: &NodeHandle) -> Result<(), RetireError> {
     let me = handle.id();
     let role = handle.read(move |node| node.role_of(me)).await?;
@@ -252,9 +259,9 @@ async fn copy_all(
             }
         }
 
-        // No keeper took the snapshot. That is harmless if the running agent has added snapshots
-        // meanwhile, and this snapshot has been thinned out of the history.
-        let history = history_with(handle, &sole.agent, member).await?;
+        // No keeper took the snapshot. That is harmless if it has been pruned from the history
+        // meanwhile, which happens as a running agent adds newer snapshots.
+        let history = history_including(handle, &sole.agent, member).await?;
         if retained_only_on(&history, member).contains(snapshot) {
             return Ok(false);
         }
@@ -263,8 +270,8 @@ async fn copy_all(
     Ok(true)
 }
 
-/// Returns the history of an agent; an error if it lacks the snapshots of `member`.
-async fn history_with(
+/// Collects an agent's history from all members. Fails if `member` does not answer.
+async fn history_including(
     handle: &NodeHandle,
     agent: &Name,
     member: NodeId,
@@ -276,8 +283,10 @@ async fn history_with(
     Ok(history)
 }
 
-/// Returns the snapshots that only `member` stores, latest first. Omits those that a node with the
-/// whole history would thin out, since their copies would be deleted at once.
+/// Returns the snapshots that only `member` stores, latest first.
+///
+/// Nodes prune old snapshots. A snapshot that a node with the full history would prune is left
+/// out, because its copy would be deleted at once.
 fn retained_only_on(history: &History, member: NodeId) -> Vec<DataSnapshot> {
     let whole = history.as_catalog();
     let mut snapshots = Vec::new();

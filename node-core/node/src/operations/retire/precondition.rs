@@ -12,9 +12,10 @@ use tokio::time::{Instant, sleep};
 use super::RetireError;
 use crate::NodeHandle;
 
-/// Time to wait for a replication in progress. A snapshot follows a change within ten seconds.
-const COPY_TIMEOUT: Duration = Duration::from_secs(10);
-/// Longest wait for copies that make progress. A client waits an hour, and a stop waits twice.
+/// Time that a risk gets to end by itself. A snapshot follows a change within ten seconds.
+const RISK_TIMEOUT: Duration = Duration::from_secs(10);
+/// Longest wait for copies, even if they make progress. Stopping a node waits twice, and both waits
+/// must fit into the hour after which the client gives up.
 const MAX_COPY_TIME: Duration = Duration::from_mins(25);
 /// Interval between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -32,7 +33,7 @@ pub(crate) async fn check(
         await_copies(handle).await?;
     }
 
-    let deadline = Instant::now() + COPY_TIMEOUT;
+    let deadline = Instant::now() + RISK_TIMEOUT;
     loop {
         let operation = operation.clone();
         let at_stake = handle.read(move |node| node.data_at_stake(&operation)).await?;
@@ -50,8 +51,8 @@ pub(crate) async fn check(
     }
 }
 
-/// Waits until another node has caught up once with each agent whose data this node is sending. The
-/// agents keep running meanwhile.
+/// Waits for the data that this node is currently sending to other nodes. The agents keep running
+/// meanwhile, so it is enough that each agent's copy catches up once.
 async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
     let start = Instant::now();
     let mut agents = handle.read(Node::awaited_copies).await?;
@@ -65,7 +66,7 @@ async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
 
         sleep(POLL_INTERVAL).await;
 
-        // The list only shrinks, or an agent that keeps writing would prolong the wait forever.
+        // Never add an agent back to the list: one that keeps writing would make the wait endless.
         let remaining_agents = handle.read(Node::awaited_copies).await?;
         agents.retain(|agent| remaining_agents.contains(agent));
     }
@@ -73,7 +74,8 @@ async fn await_copies(handle: &NodeHandle) -> Result<(), RetireError> {
     Ok(())
 }
 
-/// Returns the end of a wait for copies that began at `start`.
+/// Returns when to give up on copies: once they have made no progress for `Node::COPY_TIMEOUT`, and
+/// at the latest `MAX_COPY_TIME` after `start`.
 fn copy_deadline(start: Instant, last_progress: Option<Instant>) -> Instant {
     let idle_since = last_progress.map_or(start, |at| at.max(start));
     (idle_since + Node::COPY_TIMEOUT).min(start + MAX_COPY_TIME)

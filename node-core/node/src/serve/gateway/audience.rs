@@ -62,7 +62,8 @@ impl Gateway {
         self.serve_admitted(listener, audience, rules).await;
     }
 
-    /// Serves the clients of `audience` on any kind of stream. The listener has admitted them.
+    /// Like [`Self::serve_audience`], for any kind of listener. The listener must accept only the
+    /// clients that belong to `audience`.
     pub(super) async fn serve_admitted(
         &self,
         listener: impl Listener<Addr = SocketAddr>,
@@ -78,11 +79,14 @@ impl Gateway {
             }
         };
 
-        serve(listener, &self.tasks, rules, pending(), handler).await;
+        let never_shut_down = pending();
+        serve(listener, &self.tasks, rules, never_shut_down, handler).await;
     }
 
-    /// Forwards the requests at a published number to its agent, until the future is dropped. They
-    /// need a host name of the agent, or one that `is_own_host` accepts.
+    /// Serves a fixed port that `agent` publishes, until the future is dropped.
+    ///
+    /// To prevent DNS rebinding, the `Host` header must be one of the agent's host names, or a name
+    /// that `is_own_host` accepts.
     pub(super) async fn serve_published(
         &self,
         listener: impl Listener<Addr = SocketAddr>,
@@ -106,7 +110,8 @@ impl Gateway {
             }
         };
 
-        serve(listener, &self.tasks, self.endpoint_rules(limits), pending(), handler).await;
+        let never_shut_down = pending();
+        serve(listener, &self.tasks, self.endpoint_rules(limits), never_shut_down, handler).await;
     }
 
     /// Passes a request to the agent that its `Host` header names, or else to the models.
@@ -123,6 +128,8 @@ impl Gateway {
             (Audience::Lan(table), _) => lan_agent(host, &table.addresses.borrow()),
         };
 
+        // A stack sees every client of the gateway at a private address, and may trust it for that.
+        // So a client from the internet must not reach a stack this way.
         if let Audience::Lan(table) = audience
             && let Some(agent) = &agent
             && let Some(peer) = client.peer
@@ -161,7 +168,7 @@ pub(super) fn set_options(client: &TcpStream) -> io::Result<()> {
     // Without `TCP_NODELAY`, the parts of a streamed response wait for acknowledgements.
     client.set_nodelay(true)?;
     // A phone that leaves the network does not close its connection. Without keepalive, it would
-    // hold its permit forever.
+    // count against the connection limit forever.
     SockRef::from(client).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_TIME))
 }
 

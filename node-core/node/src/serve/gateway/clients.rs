@@ -1,8 +1,8 @@
 //! Limits on the clients of an HTTP endpoint.
 //!
-//! An endpoint has a fixed number of *places*, and each connection holds one until it closes. This
+//! An endpoint has a fixed number of *slots*, and each connection holds one until it closes. This
 //! keeps clients from exhausting the node's file descriptors. A second limit for each IP address
-//! keeps one client from taking all places.
+//! keeps one client from taking all slots.
 
 use std::{
     collections::BTreeMap,
@@ -34,12 +34,12 @@ pub(crate) struct ClientLimits {
 }
 
 impl ClientLimits {
-    /// Limits on loopback: twice the connections that the benchmark holds, and the streams that
-    /// hyper permits by default. All users share the address, so it has no lower limit.
+    /// Limits on loopback: twice the connections that the benchmark holds, and hyper's default for
+    /// streams. All local clients share one address, so that address may use every connection.
     pub(crate) const LOOPBACK: Self =
         Self { connections: 16_384, per_address: 16_384, streams: 200 };
-    /// Limits for containers: as many connections as the TCP ports of agents accept, and half of
-    /// them for one container.
+    /// Limits for containers. The total is the same as for agents' TCP ports, and one container may
+    /// use half of it.
     pub(super) const CONTAINERS: Self =
         Self { connections: 1_024, per_address: 512, ..Self::LOOPBACK };
     /// Limits for the untrusted devices on the LAN. A browser opens six connections to a host. Each
@@ -48,34 +48,34 @@ impl ClientLimits {
     pub(super) const LAN: Self = Self { connections: 1_024, per_address: 64, streams: 1 };
 }
 
-/// Places for the connections of one endpoint.
+/// Slots for the connections of one endpoint.
 #[derive(Debug)]
-pub(super) struct ClientPlaces {
+pub(super) struct ClientSlots {
     per_address: usize,
-    /// Addresses without a limit of their own, because each stands for many clients.
+    /// Reverse proxies, which are exempt from `per_address` because each serves many clients.
     proxies: TrustedProxies,
-    /// One permit for each free place.
+    /// One permit for each free slot.
     permits: Arc<Semaphore>,
     /// Number of connections from each address that has any.
     counts: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
 }
 
-/// Client connection, which keeps its place until it is dropped, also after an upgrade.
+/// Client connection. It keeps its slot until it is dropped, even after an upgrade to WebSocket.
 #[derive(Debug)]
 pub(super) struct HttpClient<S> {
     stream: S,
-    _place: ClientPlace,
+    _slot: ClientSlot,
 }
 
-/// Place of one connection, which is released on drop.
+/// Slot of one connection, which is released on drop.
 #[derive(Debug)]
-struct ClientPlace {
+struct ClientSlot {
     address: IpAddr,
     counts: Arc<Mutex<BTreeMap<IpAddr, usize>>>,
     _permit: Option<OwnedSemaphorePermit>,
 }
 
-impl ClientPlaces {
+impl ClientSlots {
     pub(super) fn new(limits: ClientLimits, proxies: TrustedProxies) -> Self {
         let permits = Arc::new(Semaphore::new(limits.connections));
         Self { per_address: limits.per_address, proxies, permits, counts: Arc::default() }
@@ -91,14 +91,14 @@ impl ClientPlaces {
             // cannot fail, because the semaphore is never closed.
             let permit = Arc::clone(&self.permits).acquire_owned().await.ok();
             let (stream, peer) = listener.accept().await;
-            if let Some(place) = self.take(peer.ip(), permit) {
-                return (HttpClient { stream, _place: place }, peer);
+            if let Some(slot) = self.take(peer.ip(), permit) {
+                return (HttpClient { stream, _slot: slot }, peer);
             }
         }
     }
 
-    /// Takes a place for a client, unless its address has reached the limit.
-    fn take(&self, ip: IpAddr, permit: Option<OwnedSemaphorePermit>) -> Option<ClientPlace> {
+    /// Takes a slot for a client, unless its address has reached the limit.
+    fn take(&self, ip: IpAddr, permit: Option<OwnedSemaphorePermit>) -> Option<ClientSlot> {
         // A program can choose any address of loopback, so they all count as one.
         let address = if ip.is_loopback() { Ipv4Addr::LOCALHOST.into() } else { ip };
 
@@ -109,11 +109,11 @@ impl ClientPlaces {
         }
 
         *count += 1;
-        Some(ClientPlace { address, counts: Arc::clone(&self.counts), _permit: permit })
+        Some(ClientSlot { address, counts: Arc::clone(&self.counts), _permit: permit })
     }
 }
 
-impl Drop for ClientPlace {
+impl Drop for ClientSlot {
     fn drop(&mut self) {
         let mut counts = self.counts.lock();
         if let Some(count) = counts.remove(&self.address)
@@ -170,16 +170,16 @@ mod tests {
 
     #[test]
     fn one_device_leaves_places_for_the_others() {
-        let places = ClientPlaces::new(ClientLimits::LAN, TrustedProxies::default());
-        let take = |host: u8| places.take(IpAddr::from([192, 168, 1, host]), None);
+        let slots = ClientSlots::new(ClientLimits::LAN, TrustedProxies::default());
+        let take = |host: u8| slots.take(IpAddr::from([192, 168, 1, host]), None);
 
-        let mut taken: Vec<ClientPlace> = (0..1_024).filter_map(|_| take(7)).collect();
+        let mut taken: Vec<ClientSlot> = (0..1_024).filter_map(|_| take(7)).collect();
 
         assert_eq!(taken.len(), 64);
         assert!(take(8).is_some());
         taken.truncate(63);
         assert!(take(7).is_some());
         drop(taken);
-        assert!(places.counts.lock().is_empty());
+        assert!(slots.counts.lock().is_empty());
     }
 }

@@ -1,5 +1,8 @@
-//! Listeners for the containers of this node. They bind the gateway address of the container
-//! network, because containers cannot reach the host's loopback.
+//! Listeners through which this node's containers reach agents.
+//!
+//! Containers cannot reach the host's loopback, so these listeners bind the host's address in each
+//! container network. That address is the network's "gateway" in the IP sense, which is unrelated
+//! to the `Gateway` type.
 
 use std::{
     collections::{BTreeMap, BTreeSet, btree_map::Entry},
@@ -27,12 +30,14 @@ impl Gateway {
     /// Accepts connections of containers to the TCP port `number` of an agent, until the future is
     /// dropped.
     pub(super) async fn listen_for_containers(&self, number: u16, agent: &Name) {
-        self.run_on_container_network(|network| self.listen_at_gateway(network, number, agent))
-            .await;
+        self.run_on_each_container_network(|network| {
+            self.listen_in_network(network, number, agent)
+        })
+        .await;
     }
 
     /// Binds the port `number` in one container network once it is free, and serves its clients.
-    async fn listen_at_gateway(&self, network: ContainerNetwork, number: u16, agent: &Name) {
+    async fn listen_in_network(&self, network: ContainerNetwork, number: u16, agent: &Name) {
         let listener = loop {
             match bind(network, number) {
                 Ok(listener) => break listener,
@@ -50,10 +55,10 @@ impl Gateway {
         self.rpc.routes().get(agent).is_some_and(|route| route.node == self.net.node())
     }
 
-    /// Serves HTTP at `port` to the containers, until the future is dropped: agents have the same
-    /// address there as on loopback.
+    /// Serves HTTP at `port` to the containers, until the future is dropped. A container thus
+    /// reaches an agent under the same URL as a program on the host does.
     pub(crate) async fn serve_containers(&self, port: u16) {
-        self.run_on_container_network(|network| async move {
+        self.run_on_each_container_network(|network| async move {
             match bind(network, port) {
                 Ok(listener) => self.serve_audience(listener).await,
                 Err(error) => {
@@ -66,7 +71,7 @@ impl Gateway {
 
     /// Runs `listen` for each container network while it exists. A change of one network leaves the
     /// connections of the others open.
-    async fn run_on_container_network<F>(&self, listen: impl Fn(ContainerNetwork) -> F)
+    async fn run_on_each_container_network<F>(&self, listen: impl Fn(ContainerNetwork) -> F)
     where
         F: Future<Output = ()>,
     {

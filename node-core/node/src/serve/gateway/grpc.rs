@@ -55,8 +55,9 @@ impl GrpcConnections {
     /// Returns the first of `instances` that has an open connection, with that connection; `None`
     /// if the caller has to open one.
     ///
-    /// An earlier, less busy instance without a connection may be refusing connections. Only one
-    /// call per [`RETRY_INTERVAL`] therefore gets `None` in order to try it.
+    /// `instances` has the least busy first. If that one has no connection, opening one would
+    /// balance the load, but it may also be refusing connections, and would then delay every call.
+    /// So only one call per [`RETRY_INTERVAL`] gets `None` in order to try it.
     fn choose(&self, instances: Vec<Instance>) -> Option<(Name, GrpcSender)> {
         let mut table = self.0.lock();
         table.open.retain(|_, (_, sender)| !sender.requests.is_closed());
@@ -126,7 +127,8 @@ impl Gateway {
                 Err(failure) => failure,
             };
 
-            // hyper returns the request only if none of it was sent (G1).
+            // hyper gives the request back only if none of it was sent, so a retry can never make
+            // the agent execute the call twice.
             match failure.take_message() {
                 Some(unsent_request) if attempts < MAX_ATTEMPTS => request = unsent_request,
                 _ => {
@@ -184,7 +186,8 @@ impl<F: Future<Output: Send> + Send + 'static> Executor<F> for InstanceExecutor 
 
 /// Rewrites a call for the connection to the agent.
 fn prepare_call(parts: &mut Parts, client: &Downstream) {
-    prepare(parts, client, false);
+    let wants_upgrade = false;
+    prepare(parts, client, wants_upgrade);
     // Servers refuse a call whose client does not accept trailers.
     parts.headers.insert(header::TE, HeaderValue::from_static("trailers"));
 

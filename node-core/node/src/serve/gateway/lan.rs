@@ -1,8 +1,8 @@
-//! Agents on the local network, for devices without Covey: at `http://NAME.local:4703`, and at the
-//! numbers of their ports. The node serves only in home networks.
+//! Serves agents to devices without Covey: at `http://NAME.local:4703` (the *LAN port*), and at the
+//! agents' own port numbers. The node does so only in *home networks*, the networks that it trusts.
 //!
-//! The driver passes each change of the agents' addresses or of the home networks to `LanServices`,
-//! which starts and stops the listeners and the mDNS announcements to match.
+//! The node's event loop passes each change of the agents' addresses or of the home networks to
+//! `LanServices`, which starts and stops the listeners and the mDNS announcements to match.
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
@@ -19,8 +19,8 @@ use super::{
 /// Interval between attempts to listen while another program uses the port.
 const BIND_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Listeners and announcements for the [`Entrance`] of this node. The LAN port is open in a home
-/// network, while there is an agent for it or a key for the models.
+/// Listeners and announcements for the addresses in this node's [`Entrance`]. The LAN port is open
+/// only while it is needed: an agent is open to the local network, or a key for the models exists.
 #[derive(Debug)]
 pub(crate) struct LanServices {
     gateway: Gateway,
@@ -28,9 +28,9 @@ pub(crate) struct LanServices {
     server: Option<Task>,
     /// Task for each agent and port that announces its `NAME.local`.
     announcers: BTreeMap<(Name, u16), Task>,
-    /// Listeners at the published numbers of HTTP ports, on loopback.
+    /// Loopback listeners for the HTTP ports that agents publish under a fixed number.
     published: TcpListeners,
-    /// Listeners at the published numbers of HTTP ports, for devices.
+    /// Like `published`, but for devices.
     lan_published: TcpListeners,
     /// Listeners at TCP ports, for devices.
     lan_tcp: TcpListeners,
@@ -58,7 +58,7 @@ impl LanServices {
         self.lan_tcp.set(entrance.lan_tcp).await;
     }
 
-    /// Replaces the set of admitted networks.
+    /// Sets the home networks to which this computer is currently connected.
     pub(crate) fn admit(&mut self, networks: Vec<NetworkId>) {
         self.gateway.entrance.homes.send_replace(networks);
         self.update();
@@ -68,6 +68,7 @@ impl LanServices {
     fn update(&mut self) {
         let table = &self.gateway.entrance;
         let is_at_home = !table.homes.borrow().is_empty();
+        // Away from home, an empty `Entrance` stops all announcements.
         let entrance =
             if is_at_home { table.addresses.borrow().clone() } else { Entrance::default() };
 
@@ -85,6 +86,7 @@ impl LanServices {
         }
 
         if !is_at_home {
+            // Dropping the task stops the server.
             self.server = None;
         } else if self.server.is_none() {
             let gateway = self.gateway.clone();
@@ -101,17 +103,20 @@ impl Gateway {
 
     /// Keeps the LAN port open while it is needed.
     async fn serve_lan(self) {
+        const NEEDED: bool = true;
+        const NOT_NEEDED: bool = false;
+
         loop {
-            self.wait_for_need_of_lan_port(true).await;
+            self.wait_until_lan_port_is(NEEDED).await;
             tokio::select! {
                 () = self.listen_at_lan_port() => {}
-                () = self.wait_for_need_of_lan_port(false) => {}
+                () = self.wait_until_lan_port_is(NOT_NEEDED) => {}
             }
         }
     }
 
     /// Waits until the LAN port is needed or, if `is_needed` is `false`, until it no longer is.
-    async fn wait_for_need_of_lan_port(&self, is_needed: bool) {
+    async fn wait_until_lan_port_is(&self, is_needed: bool) {
         let mut addresses = self.entrance.addresses.subscribe();
         let mut serves_models = self.models.keys().serves_devices();
 
@@ -136,8 +141,8 @@ impl Gateway {
             match TcpListener::bind((Ipv4Addr::UNSPECIFIED, Port::LAN)).await {
                 Ok(listener) => break listener,
                 Err(error) => {
-                    // The port is listed as blocked during the pause. If no agent uses the port, it
-                    // is needed for the models.
+                    // Report the port as blocked until the next attempt. The report has to name an
+                    // agent; if only the models need the port, it names "models".
                     let first_agent = self.entrance.addresses.borrow().web.first().cloned();
                     let affected = first_agent.or_else(|| Name::new("models").ok());
                     let _blocked = affected.map(|agent| {

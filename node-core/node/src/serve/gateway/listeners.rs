@@ -28,7 +28,7 @@ use tokio::{
 use super::{
     AgentPort, CONNECT_TIMEOUT, ClientLimits, Downstream, Gateway, LoopbackListener,
     browser::{Opening, read_opening},
-    clients::ClientPlaces,
+    clients::ClientSlots,
     headers::{FOREIGN_PAGE_TEXT, is_from_listed_origin, is_local},
     lan_listener::LanListener,
     names::is_private_host,
@@ -45,7 +45,8 @@ pub(super) const FAILURES_BEFORE_PROBLEM: u32 = 25;
 /// backlog, so that no user of the computer can exhaust the node's file descriptors.
 static CLIENT_PERMITS: Semaphore = Semaphore::const_new(1_024);
 
-/// Clients that connect to agents by the numbers of their ports.
+/// Kind of client that a listener serves. The `Http` kinds are proxied request by request; for the
+/// others, the listener relays raw TCP.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum PortClients {
     /// Programs of this machine, on loopback.
@@ -88,7 +89,7 @@ pub(super) struct BlockedEntry {
     key: BlockedPortKey,
 }
 
-/// Open ports, each for an agent.
+/// Set of listeners for one kind of client. Each relays one port to its agent.
 #[derive(Debug)]
 pub(crate) struct TcpListeners {
     gateway: Gateway,
@@ -190,10 +191,10 @@ impl Gateway {
     /// limit on connections, so that a stranger cannot lock out the programs of this computer.
     async fn accept_devices(&self, number: u16, agent: Name) {
         let mut listener = LanListener::new(self.clone(), number, agent.clone());
-        let places = ClientPlaces::new(ClientLimits::LAN, self.entrance.proxies());
+        let slots = ClientSlots::new(ClientLimits::LAN, self.entrance.proxies());
 
         loop {
-            let (client, peer) = places.accept(&mut listener).await;
+            let (client, peer) = slots.accept(&mut listener).await;
             let connection = self.clone().serve_client(
                 client,
                 peer,
@@ -215,7 +216,10 @@ impl Gateway {
         port: u16,
     ) {
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        let replica = self.replica_for(&agent, Downstream::new(peer.ip()).address.as_bytes());
+        // With sticky sessions, the client's address decides the replica. `Downstream` formats the
+        // address as it does for HTTP, so that both protocols choose the same replica.
+        let address = Downstream::new(peer.ip()).address;
+        let replica = self.replica_for(&agent, address.as_bytes());
         let target = replica.as_ref().unwrap_or(&agent);
         let mut connection = match self.connect(target, AgentPort::Tcp(port), deadline).await {
             Ok(connection) => connection,
@@ -229,7 +233,7 @@ impl Gateway {
         let relay = async {
             // Browsers do not reach the listeners for containers, so these need no check.
             let is_admitted = matches!(clients, PortClients::Containers)
-                || self.pass_opening(&mut client, clients, tunnel, &agent, port).await.is_ok();
+                || self.check_first_bytes(&mut client, clients, tunnel, &agent, port).await.is_ok();
             if is_admitted {
                 relay_bytes(&mut client, tunnel).await;
             }
@@ -237,9 +241,9 @@ impl Gateway {
         self.run_connection(&connection.instance, relay).await;
     }
 
-    /// Passes the first bytes of a client on to the agent. Fails if they are the request of a
-    /// browser for a foreign page, which gets a refusal instead.
-    async fn pass_opening(
+    /// Checks a client's first bytes, and forwards them to the agent. If they are a request that a
+    /// foreign web page has made a browser send, responds with 403 and fails instead.
+    async fn check_first_bytes(
         &self,
         client: &mut (impl AsyncRead + AsyncWrite + Unpin),
         clients: PortClients,
@@ -289,8 +293,9 @@ impl BlockedPorts {
         BlockedEntry { ports: self.clone(), key }
     }
 
-    /// Listens at the port `number` of both loopback addresses, once both are free. With only one
-    /// of them, some clients of the other program would reach the agent instead.
+    /// Listens at the port `number` of both loopback addresses, once both are free. If another
+    /// program has `127.0.0.1` and this node took `::1`, some of that program's clients would reach
+    /// the agent instead.
     async fn bind(&self, number: u16, agent: &Name) -> LoopbackListener {
         // Once set, this guard keeps the port listed until the function ends.
         let mut blocked = None;

@@ -1,7 +1,8 @@
-//! Admission of clients to the models, by where a client is, which page it runs, and its key.
+//! Decides who may use the models, from a client's location, its web origin, and its API key.
 //!
-//! Programs on this computer need no key, but websites must not act as such programs. A device on
-//! the local network needs a key, which no website has; its origin therefore does not matter.
+//! Programs on this computer need no key. A website that is open in a local browser must not get
+//! the same privilege, so the origin of local requests is checked. A device on the local network
+//! always needs a key. A foreign website does not have that key, so any origin is accepted there.
 
 use std::time::Duration;
 
@@ -36,7 +37,7 @@ const ENGINE_HOSTS: [&str; 2] = ["host.docker.internal", "host.containers.intern
 /// megabytes in this time.
 const DISCARD_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Place from which a client sends its requests.
+/// Location of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ClientSource {
     /// This computer, or one of its containers.
@@ -63,8 +64,8 @@ pub(super) fn is_model_request(request: &Request) -> bool {
         || ollama::is_about_server(path, request.headers())
 }
 
-/// Returns `true` for a request to the models with a key of Covey, valid or not. No agent gets such
-/// a request, whatever host it names.
+/// Returns `true` for a request to the models that carries a Covey API key, valid or not. Such a
+/// request is never routed to an agent by its host name, because the agent would see the key.
 pub(super) fn has_model_key(request: &Request) -> bool {
     is_model_request(request) && presented_secret(request.headers()).is_some()
 }
@@ -80,7 +81,8 @@ impl Gateway {
         let origin = self.admitted_origin(request.headers(), source);
         let is_preflight = origin.is_some() && request.method() == Method::OPTIONS;
         if origin.is_some() {
-            // Without these headers, `serve_models` does not refuse the page as a foreign one.
+            // The page is admitted, but `serve_models` refuses all cross-site requests. So remove
+            // the headers by which it would recognise this one.
             for name in [header::ORIGIN, header::REFERER, FETCH_SITE] {
                 request.headers_mut().remove(name);
             }
@@ -90,11 +92,13 @@ impl Gateway {
             answer_preflight(request.headers())
         } else {
             let is_spending = request.method() == Method::POST;
-            match self.key_of(request.headers(), source, is_spending).await {
+            match self.check_key(request.headers(), source, is_spending).await {
                 Ok(Some(key)) => {
                     request.extensions_mut().insert(key);
                     self.serve_models(request, client).await
                 }
+                // A local client without a key. If it is a job, it may use its submitter's
+                // reservations.
                 Ok(None) => {
                     if let Some(account) = self.account_of_job(client).await {
                         request.extensions_mut().insert(account);
@@ -137,9 +141,9 @@ impl Gateway {
         is_from_listed_origin(headers, values.model_origins.as_slice(), port)
     }
 
-    /// Returns the valid key of a request; `None` for a client of this computer that presents none.
-    /// `is_spending` tells whether the request may use tokens.
-    async fn key_of(
+    /// Checks the request's API key, and returns it; `None` for a local client that presents no
+    /// key. If `is_spending`, the request consumes tokens, so the key must have budget left.
+    async fn check_key(
         &self,
         headers: &HeaderMap,
         source: ClientSource,
@@ -161,8 +165,8 @@ impl Gateway {
             _ => return Err(ModelError::InvalidKey),
         };
 
-        // A key that has used up its budget may still list the models, because clients take a
-        // refusal of the list for a wrong key.
+        // A key that has used up its budget may still list the models. If the list were refused,
+        // clients would tell the user that the key is wrong.
         if is_spending && let Some(budget) = state.exhausted_budget() {
             return Err(ModelError::KeyUsedUp { key: state.key.name, period: budget.period });
         }

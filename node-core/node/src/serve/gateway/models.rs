@@ -1,8 +1,8 @@
-//! Requests to models, in the APIs of OpenAI, Anthropic and Ollama, at every node.
+//! Routes requests for language models, in the APIs of OpenAI, Anthropic and Ollama.
 //!
-//! A request passes unchanged to a server that has the model, and to the next one if the server
-//! fails or is lost before the first bytes of its response, unless the request may have had an
-//! effect. A client that leaves closes the connection to the server, which then stops its work.
+//! A request is forwarded to a server that has the model. If that server fails before the first
+//! bytes of its response, the next server is tried (except for images, see `is_repeatable`). When a
+//! client disconnects, the connection to the server is closed too, so that it stops working.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -75,7 +75,7 @@ pub(super) const MAX_BODY_LEN: usize = 64 << 20;
 ///
 /// Every user of this computer may send requests, and none may exhaust the node's memory.
 static BODY_MEMORY_KIB: Semaphore = Semaphore::const_new(8 * (MAX_BODY_LEN >> 10));
-/// Maximum length of a program's name.
+/// Maximum length of the client program's name, which is taken from `User-Agent`.
 const MAX_PROGRAM_LEN: usize = 32;
 
 /// Headers that are not forwarded to the server.
@@ -159,10 +159,13 @@ impl Gateway {
         let body = ollama::with_model_field(path, &body).unwrap_or(body);
         let mut query = read_query(&body).await.ok_or(ModelError::NoModel)?;
         query.needs_ollama = ApiDialect::of(path) == ApiDialect::Ollama;
+        // The node's own chats may carry a `Spread`, which makes them prefer different computers.
         query.spread = parts.extensions.remove();
         prepare_for_server(&mut parts, client);
 
-        let mut count = self.meters.begin(None);
+        // The traffic metrics are per agent, and `send_to_model` has yet to choose one.
+        let no_agent_yet = None;
+        let mut count = self.meters.begin(no_agent_yet);
         let result = self.send_to_model(&query, &parts, &body, &mut count).await;
         let status = match &result {
             Ok(response) => response.status(),
@@ -190,8 +193,8 @@ impl Gateway {
         models.remove(&*id).ok_or_else(|| ModelError::UnknownModel { model: id.into_owned() })
     }
 
-    /// Sends a request to the servers of its model in turn, until the response of one begins. The
-    /// request counts for the last server that was tried.
+    /// Sends a request to its model's servers in turn, until one begins to respond. `count`
+    /// attributes the request to the last server that was tried.
     async fn send_to_model(
         &self,
         query: &ModelQuery,
@@ -207,7 +210,7 @@ impl Gateway {
         // Servers that have responded with an error, and are not asked again.
         let mut failed_agents = BTreeSet::<Name>::new();
         // Response that the client gets if no server succeeds.
-        let mut last_refusal = None;
+        let mut last_error_reply = None;
         let mut is_waking = false;
 
         loop {
@@ -227,12 +230,12 @@ impl Gateway {
                 let instance = Instance { name: agent.clone(), route };
                 match self.send_to_server(&instance, in_flight, parts, body).await {
                     // A busy server is asked again in the next round.
-                    Ok(reply) if may_repeat && is_refusal(reply.response.status()) => {
-                        last_refusal = Some(reply);
+                    Ok(reply) if may_repeat && is_busy(reply.response.status()) => {
+                        last_error_reply = Some(reply);
                     }
                     Ok(reply) if may_repeat && is_failure(reply.response.status()) => {
                         failed_agents.insert(agent.clone());
-                        last_refusal = Some(reply);
+                        last_error_reply = Some(reply);
                     }
                     Ok(reply) => {
                         self.models.remember_server(query, agent);
@@ -252,11 +255,11 @@ impl Gateway {
                 && agents.iter().all(|agent| failed_agents.contains(agent));
             // A retry before the time in `Retry-After` would count against the rate limit of a
             // server such as a hosted API, so the request is not retried.
-            let has_retry_after = last_refusal
+            let has_retry_after = last_error_reply
                 .as_ref()
                 .is_some_and(|reply| reply.response.headers().contains_key(header::RETRY_AFTER));
             if have_all_failed || has_retry_after || Instant::now() >= deadline {
-                return match last_refusal {
+                return match last_error_reply {
                     Some(reply) => Ok(relay_response(reply)),
                     None if is_waking => Err(ModelError::Asleep { model: query.model.clone() }),
                     None => Err(ModelError::Away { model: query.model.clone() }),
@@ -267,7 +270,7 @@ impl Gateway {
         }
     }
 
-    /// Returns the servers of a model that have tokens left today.
+    /// Returns the model's servers that have not used up their daily token budget.
     ///
     /// Wakes a sleeping computer with the model if necessary, and then sets `is_waking`. The list
     /// is empty while the only computer with the model wakes up.
@@ -326,7 +329,7 @@ impl Gateway {
         *request.method_mut() = parts.method.clone();
         *request.uri_mut() = parts.uri.clone();
         *request.headers_mut() = parts.headers.clone();
-        // The length follows from the body, which an alias changes.
+        // Replacing an alias changes the body's length, so let hyper compute it.
         request.headers_mut().remove(header::CONTENT_LENGTH);
 
         let response = tokio::select! {
@@ -335,6 +338,7 @@ impl Gateway {
             () = self.wait_for_route_loss(instance) => return Err(ServerFailure::Down),
         };
 
+        // The tokens of a successful response count against the budget of the client's API key.
         let path = parts.uri.path();
         let is_charged = response.status().is_success() && !is_free(path);
         let charge = match parts.extensions.get::<ModelKey>() {
@@ -427,7 +431,8 @@ async fn read_query(body: &Bytes) -> Option<ModelQuery> {
 
 /// Rewrites the head of a request for a model server.
 fn prepare_for_server(parts: &mut Parts, client: &Downstream) {
-    prepare(parts, client, false);
+    let wants_upgrade = false;
+    prepare(parts, client, wants_upgrade);
     for name in STRIPPED_HEADERS {
         parts.headers.remove(name);
     }
@@ -456,7 +461,8 @@ fn is_free(path: &str) -> bool {
     path.ends_with("_tokens") || path == "/api/show"
 }
 
-/// Replaces a server's demand for a key, which a client would take for a refusal of its own key.
+/// Turns a server's 401 into an error that names the server. Passed on as it is, the 401 would make
+/// the client believe that its own key was refused.
 fn check_server_key(response: Response) -> Result<Response, ModelError> {
     match response.extensions().get::<ServedBy>() {
         Some(server) if response.status() == StatusCode::UNAUTHORIZED => {
@@ -467,7 +473,7 @@ fn check_server_key(response: Response) -> Result<Response, ModelError> {
 }
 
 /// Returns `true` for the responses of a server that is at capacity, or still loads the model.
-fn is_refusal(status: StatusCode) -> bool {
+fn is_busy(status: StatusCode) -> bool {
     matches!(status, StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE)
 }
 

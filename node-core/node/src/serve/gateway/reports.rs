@@ -34,17 +34,21 @@ pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTab
     let mut pending = VecDeque::new();
 
     while !base.inputs.is_closed() {
-        // Metrics are sampled in the middle of a second, so each sample finds one report.
-        next_second(0).await;
+        // Report at the start of each second. Metrics are sampled in the middle of a second, so
+        // each sample then sees exactly one new report.
+        let offset_into_second = 0;
+        next_second(offset_into_second).await;
         let entries = gateway.take_traffic(&mut model_usage);
-        // The first report without connections tells the members that all are closed.
+        // Stay quiet while idle. After the last connection has closed, one more report is needed to
+        // tell the members that the count is zero.
         if entries.is_empty() && !had_connections && pending.is_empty() {
             continue;
         }
         had_connections = entries.values().any(|entry| entry.connections > 0);
 
-        let lookup =
-            base.requests.read(move |node| (of_instances(node, entries), present_members(node)));
+        let lookup = base
+            .requests
+            .read(move |node| (attribute_to_instances(node, entries), online_members(node)));
         let Ok((mut agents, members)) = lookup.await else { return };
         for (agent, entry) in &mut agents {
             gateway.assign_recorder(agent, entry, &members);
@@ -139,7 +143,10 @@ impl Gateway {
 
 /// Drops the entries of unknown agents. Requests to a service that reached no particular replica
 /// count for the first replica.
-fn of_instances(node: &Node, entries: BTreeMap<Name, TrafficEntry>) -> Vec<(Name, TrafficEntry)> {
+fn attribute_to_instances(
+    node: &Node,
+    entries: BTreeMap<Name, TrafficEntry>,
+) -> Vec<(Name, TrafficEntry)> {
     let mut resolved = Vec::new();
     for (name, entry) in entries {
         let Some(spec) = node.spec(&name) else { continue };
@@ -156,7 +163,7 @@ fn of_instances(node: &Node, entries: BTreeMap<Name, TrafficEntry>) -> Vec<(Name
 }
 
 /// Returns this node and the members that are up.
-fn present_members(node: &Node) -> Vec<NodeId> {
+fn online_members(node: &Node) -> Vec<NodeId> {
     node.members()
         .filter(|(id, _, state)| *id == node.id() || state.is_present())
         .map(|(id, ..)| id)

@@ -35,7 +35,7 @@ use hyper_util::{
 use tokio::time::timeout;
 
 use super::{
-    ClientLimits, Gateway, clients::ClientPlaces, entrance::TrustedProxies, grpc::GrpcConnections,
+    ClientLimits, Gateway, clients::ClientSlots, entrance::TrustedProxies, grpc::GrpcConnections,
 };
 
 /// Time for the head of a request, from the start of the connection or the end of the previous
@@ -45,7 +45,7 @@ const HEAD_TIMEOUT: Duration = Duration::from_mins(1);
 /// connection's window covers all its streams, so an unread stream blocks no other.
 pub(super) const STREAM_WINDOW: u32 = 256 << 10;
 
-/// Treatment of the clients of one endpoint.
+/// Settings that apply to all clients of one endpoint.
 #[derive(Clone, Debug)]
 pub(crate) struct EndpointRules {
     limits: ClientLimits,
@@ -62,7 +62,7 @@ impl Gateway {
     }
 }
 
-/// Connection of a client.
+/// State of one client's connection to the gateway, shared by all requests on that connection.
 #[derive(Debug)]
 pub(crate) struct Downstream {
     /// Address of the client, as agents get it in `X-Forwarded-For`.
@@ -72,6 +72,7 @@ pub(crate) struct Downstream {
     /// Scheme of the connection, as agents get it in `X-Forwarded-Proto`.
     pub(super) scheme: HeaderValue,
     proxies: TrustedProxies,
+    /// Connections to agents that were opened for this client's gRPC calls.
     pub(super) grpc: GrpcConnections,
 }
 
@@ -99,13 +100,13 @@ impl Downstream {
         }
     }
 
-    /// Creates the state of the client at `peer` of an endpoint.
+    /// Creates the state of a connection that an endpoint has accepted from `peer`.
     fn accepted(peer: SocketAddr, rules: &EndpointRules) -> Self {
         let EndpointRules { scheme, proxies, .. } = rules.clone();
         Self { peer: Some(peer), scheme, proxies, ..Self::new(peer.ip()) }
     }
 
-    /// Returns `true` if the client is a trusted proxy at present.
+    /// Returns `true` if the current settings list the client as a trusted proxy.
     pub(super) fn is_trusted_proxy(&self) -> bool {
         self.peer.is_some_and(|peer| self.proxies.contains(peer.ip()))
     }
@@ -123,13 +124,13 @@ pub(crate) async fn serve<F>(
     F: Future<Output = Response> + Send + 'static,
 {
     let builder = connection_builder(rules.limits);
-    let places = ClientPlaces::new(rules.limits, rules.proxies.clone());
+    let slots = ClientSlots::new(rules.limits, rules.proxies.clone());
     let connections = GracefulShutdown::new();
     let mut shutdown = pin!(shutdown);
 
     loop {
         let (stream, peer) = tokio::select! {
-            client = places.accept(&mut listener) => client,
+            client = slots.accept(&mut listener) => client,
             () = &mut shutdown => break,
         };
 

@@ -46,7 +46,7 @@ use super::{
 /// First byte of a TLS connection: the type of a handshake record (RFC 8446, section 5.1).
 const HANDSHAKE: u8 = 22;
 
-/// Pages of the node itself at the port with TLS.
+/// The node's own web pages at the HTTPS port.
 pub(crate) trait TlsSite: Clone + Send + Sync + 'static {
     /// Returns the routes for a host name of the node; `None` leaves the request to the agents.
     fn routes_for(&self, host: &str) -> Option<Router>;
@@ -71,7 +71,7 @@ enum TlsClient {
 }
 
 impl Gateway {
-    /// Returns the home networks in which this computer is.
+    /// Subscribes to the home (trusted) networks to which this computer is connected.
     pub(crate) fn homes(&self) -> watch::Receiver<Vec<NetworkId>> {
         self.entrance.homes.subscribe()
     }
@@ -105,7 +105,8 @@ impl Gateway {
             }
         };
 
-        serve(listener, &self.tasks, rules, pending(), handler).await;
+        let never_shut_down = pending();
+        serve(listener, &self.tasks, rules, never_shut_down, handler).await;
     }
 }
 
@@ -134,7 +135,8 @@ impl<S: TlsSite> Listener for TlsListener<S> {
     }
 }
 
-/// Performs the handshake. A client without TLS gets one response, and counts as an error.
+/// Performs the TLS handshake. A client that speaks plain HTTP gets the site's `plain_response`
+/// instead, and the function then fails, so that the server drops the connection.
 async fn open(
     stream: TcpStream,
     acceptor: TlsAcceptor,

@@ -38,8 +38,9 @@ const LINGER_TIME: Duration = Duration::from_secs(5);
 /// Body of a request on its way to an agent.
 struct Upload {
     body: Body,
-    /// Wait for the agent's `100 Continue`. hyper sends its own at the first read of `body`.
-    permission: Option<BoxFuture<'static, ()>>,
+    /// Completes when the agent sends `100 Continue`. Until then `body` must not be read, because
+    /// the first read makes hyper send its own `100 Continue` to the client.
+    continue_signal: Option<BoxFuture<'static, ()>>,
     has_ended: bool,
     tasks: TaskSet,
 }
@@ -62,11 +63,11 @@ pub(super) fn expect_early_response(request: &mut Request, tasks: &TaskSet) {
     let expectation = request.headers().get(header::EXPECT);
     let expects_continue =
         expectation.is_some_and(|text| text.as_bytes().eq_ignore_ascii_case(b"100-continue"));
-    let permission = if expects_continue { Some(await_continue(request)) } else { None };
+    let continue_signal = if expects_continue { Some(await_continue(request)) } else { None };
 
     let body = mem::take(request.body_mut());
     *request.body_mut() =
-        Body::new(Upload { body, permission, has_ended: false, tasks: tasks.clone() });
+        Body::new(Upload { body, continue_signal, has_ended: false, tasks: tasks.clone() });
 }
 
 /// Returns a future that is ready once the agent has sent `100 Continue`, or the wait times out.
@@ -94,9 +95,9 @@ impl hyper::body::Body for Upload {
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Bytes>, axum::Error>>> {
-        if let Some(permission) = &mut self.permission {
-            ready!(permission.poll_unpin(context));
-            self.permission = None;
+        if let Some(continue_signal) = &mut self.continue_signal {
+            ready!(continue_signal.poll_unpin(context));
+            self.continue_signal = None;
         }
 
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
@@ -117,7 +118,7 @@ impl Drop for Upload {
     fn drop(&mut self) {
         // Nothing needs discarding if the client has sent all, or still waits for `100 Continue`.
         let is_complete = self.has_ended || self.body.is_end_stream();
-        if is_complete || self.permission.is_some() {
+        if is_complete || self.continue_signal.is_some() {
             return;
         }
 
@@ -137,7 +138,11 @@ impl<S> LingeringStream<S> {
 
     /// Returns the result of a write of `length` bytes. For `LINGER_TIME` after the first failure,
     /// a failed write counts as complete.
-    fn forgive(&mut self, result: io::Result<usize>, length: usize) -> io::Result<usize> {
+    fn ignore_error_while_lingering(
+        &mut self,
+        result: io::Result<usize>,
+        length: usize,
+    ) -> io::Result<usize> {
         let Err(error) = result else { return result };
 
         let failed_at = self.failed_at.get_or_insert_with(Instant::now);
@@ -162,7 +167,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
         let result = ready!(Pin::new(&mut self.stream).poll_write(context, bytes));
-        Poll::Ready(self.forgive(result, bytes.len()))
+        Poll::Ready(self.ignore_error_while_lingering(result, bytes.len()))
     }
 
     fn poll_write_vectored(
@@ -172,7 +177,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
     ) -> Poll<io::Result<usize>> {
         let result = ready!(Pin::new(&mut self.stream).poll_write_vectored(context, parts));
         let length = parts.iter().map(|part| part.len()).sum();
-        Poll::Ready(self.forgive(result, length))
+        Poll::Ready(self.ignore_error_while_lingering(result, length))
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -185,8 +190,8 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LingeringStream<S> {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let result = ready!(Pin::new(&mut self.stream).poll_shutdown(context));
-        // A shutdown is forgiven like a write of no bytes.
-        Poll::Ready(self.forgive(result.map(|()| 0), 0).map(drop))
+        // Treat the shutdown as a write of 0 bytes, so that its error is ignored in the same way.
+        Poll::Ready(self.ignore_error_while_lingering(result.map(|()| 0), 0).map(drop))
     }
 }
 

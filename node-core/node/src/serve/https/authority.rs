@@ -26,8 +26,8 @@ pub(super) const DAY: Duration = Duration::from_hours(24);
 /// Lifetime of an authority. It is longer than any phone lasts, because a new authority has to be
 /// installed by hand.
 const AUTHORITY_LIFETIME: Duration = DAY.saturating_mul(20 * 365);
-/// Lifetime of a member's certificate: the time for which all admins may be away, and for which a
-/// removed member can still pose as an agent.
+/// Lifetime of a member's certificate. This is a trade-off: HTTPS keeps working for this long while
+/// all admins are offline, but a removed member can also pose as an agent for this long.
 const LIFETIME: Duration = DAY.saturating_mul(60);
 /// Maximum number of domains that a person adds; a home has one or two.
 const MAX_DOMAINS: usize = 16;
@@ -45,18 +45,20 @@ pub(super) struct IssuedCertificate {
     pub(super) key: Vec<u8>,
 }
 
-/// Reason why no authority was created. The present authority stays, unless the node timed out.
+/// Reason why no authority was created. The current authority stays in effect, except after a
+/// timeout, when the change may still go through.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AuthorityError {
     /// A domain is malformed: correct it.
-    #[error("{0:?} is no domain like example.org, in lower case")]
+    #[error("{0:?} is not a domain like example.org, in lower case")]
     Domain(String),
     /// There are too many domains: name a common parent.
     #[error("a certificate covers at most {} further domains", MAX_DOMAINS)]
     TooManyDomains,
     /// The cluster has an authority, and its replacement was not requested.
     #[error(
-        "the cluster has a certificate already, and all devices would have to install a new one"
+        "the cluster has a certificate already; `covey https on --replace` makes a new one, which \
+         all devices then have to install"
     )]
     Exists,
     /// The clock of this computer is not set: set it.
@@ -119,7 +121,7 @@ pub(super) fn issue(
     let issuer = Issuer::new(issuer_params, KeyPair::try_from(authority_key)?);
 
     let mut params = CertificateParams::new(Vec::from_iter(hosts))?;
-    describe(&mut params, "Covey computer", now, LIFETIME);
+    set_subject_and_validity(&mut params, "Covey computer", now, LIFETIME);
     params.is_ca = IsCa::ExplicitNoCa;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.use_authority_key_identifier_extension = true;
@@ -148,15 +150,17 @@ pub(crate) fn to_pem(certificate: &[u8]) -> String {
     format!("-----BEGIN CERTIFICATE-----\n{}\n-----END CERTIFICATE-----\n", lines.join("\n"))
 }
 
-/// Returns the parameters of an authority that can sign only for `domains` (T2).
+/// Returns the parameters of an authority that can sign only for `domains`. Even with its key,
+/// nobody can then impersonate other websites to the devices that trust it.
 fn authority_params(name: &str, domains: &[String], created: Wall) -> CertificateParams {
     let mut params = CertificateParams::default();
-    describe(&mut params, name, created, AUTHORITY_LIFETIME);
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
+    set_subject_and_validity(&mut params, name, created, AUTHORITY_LIFETIME);
+    let max_intermediate_authorities = 0;
+    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(max_intermediate_authorities));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
 
     // A kind of name that no constraint mentions is unrestricted (RFC 5280, section 4.2.1.10), so
-    // IP addresses have to be excluded explicitly.
+    // all IP addresses (`0.0.0.0/0` and `::/0`) have to be excluded explicitly.
     let all_addresses = [CidrSubnet::V4([0; 4], [0; 4]), CidrSubnet::V6([0; 16], [0; 16])];
     params.name_constraints = Some(NameConstraints {
         permitted_subtrees: domains.iter().cloned().map(GeneralSubtree::DnsName).collect(),
@@ -167,7 +171,12 @@ fn authority_params(name: &str, domains: &[String], created: Wall) -> Certificat
 }
 
 /// Sets the subject, the purpose and the validity, which begins a day early for slow clocks.
-fn describe(params: &mut CertificateParams, name: &str, now: Wall, lifetime: Duration) {
+fn set_subject_and_validity(
+    params: &mut CertificateParams,
+    name: &str,
+    now: Wall,
+    lifetime: Duration,
+) {
     /// Start of the year 9000, in seconds. The dates of the library end with the year 9999.
     const LATEST_START: u64 = 221_845_392_000;
 

@@ -1,8 +1,8 @@
 //! Certificates that this node presents to clients, and the choice among them.
 //!
-//! There are two kinds. The *issued* certificate comes from an admin, under the authority of the
-//! cluster. An *own* certificate is one that a person has added, for example from a public
-//! authority; it is stored in a secret of the cluster, together with its key.
+//! There are two kinds. The *issued* certificate is signed by an admin, with the cluster's
+//! certificate authority. An *own* certificate is the user's own, for example from a public
+//! authority; it is stored in a cluster secret, together with its key.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +20,7 @@ use webpki::{EndEntityCert, KeyUsage};
 
 use super::{authority::IssuedCertificate, hosts::is_reserved};
 
-/// Start and end of the name of a secret that holds a person's certificate with its key.
+/// Prefix and suffix of the names of the secrets that hold own certificates.
 const SECRET_PREFIX: &str = "https/";
 const SECRET_SUFFIX: &str = "/CERTIFICATE";
 
@@ -46,7 +46,7 @@ pub(crate) enum CertificateError {
     #[error("the key does not belong to the first certificate, or is not RSA, ECDSA or Ed25519")]
     WrongKey,
     /// The certificate has no subject alternative name, without which browsers refuse it.
-    #[error("the first certificate names no host")]
+    #[error("the first certificate has no host name")]
     NoHost,
 }
 
@@ -54,13 +54,13 @@ pub(crate) enum CertificateError {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Certificates {
     pub(crate) authority: Option<Arc<TlsAuthority>>,
-    /// Certificate that an admin has issued to this node under the present authority.
+    /// Certificate that an admin has issued to this node under the current authority.
     pub(crate) issued: Option<ServerCertificate>,
-    /// Certificates that people have added and this node can read, by the names of their secrets.
+    /// The user's own certificates that this node can read, by the names of their secrets.
     pub(crate) own: BTreeMap<SecretName, ServerCertificate>,
     /// Names of the agents that are open to the local network.
     pub(crate) agent_hosts: BTreeSet<String>,
-    /// Faults that need a person, as sentences.
+    /// Problems that the user has to fix, as sentences.
     pub(super) faults: Vec<String>,
 }
 
@@ -117,11 +117,12 @@ impl Certificates {
         self.authority.is_some() || !self.own.is_empty()
     }
 
-    /// Returns the certificate for `host`. A person's certificate is preferred to the issued
+    /// Returns the certificate for `host`. An own certificate is preferred to the issued
     /// certificate, unless it has expired.
     pub(crate) fn for_host(&self, host: &str, now: Wall) -> Option<&ServerCertificate> {
         let issued = self.issued.as_ref().filter(|issued| issued.covers(host));
-        // Operators can read the keys of people's certificates, so a panel never uses them.
+        // A panel's host name never gets an own certificate. Any operator can read that
+        // certificate's key, and could use it to impersonate the panel.
         if is_reserved(host) {
             return issued;
         }
@@ -135,15 +136,15 @@ impl Certificates {
     }
 }
 
-/// Returns the name of the secret for a person's certificate, or `None` if it would be too long.
+/// Returns the name of the secret for an own certificate, or `None` if it would be too long.
 ///
-/// The name follows from the first host, so a renewed certificate replaces its predecessor.
+/// The name is derived from the first host, so a renewed certificate overwrites the old one.
 pub(crate) fn own_secret(certificate: &ServerCertificate) -> Option<SecretName> {
     let host = certificate.hosts.first()?.replace('*', "wildcard");
     SecretName::new(&format!("{SECRET_PREFIX}{host}{SECRET_SUFFIX}")).ok()
 }
 
-/// Returns `true` for the secret of a person's certificate.
+/// Returns `true` if the secret holds an own certificate.
 pub(super) fn is_own_secret(name: &SecretName) -> bool {
     name.as_str().starts_with(SECRET_PREFIX) && name.as_str().ends_with(SECRET_SUFFIX)
 }
@@ -154,7 +155,8 @@ fn read(certificate: &CertificateDer<'_>) -> Option<(BTreeSet<String>, Wall)> {
     let hosts = certificate.valid_dns_names().map(str::to_ascii_lowercase).collect();
 
     // webpki reveals the end of the validity only in the error for an expired certificate, so the
-    // certificate is verified at a time when it must have expired.
+    // certificate is verified at a time when it must have expired. That check comes first, so the
+    // other arguments (algorithms, trust anchors, intermediates, revocation) can stay empty.
     let end_of_time = UnixTime::since_unix_epoch(Duration::MAX);
     let usage = KeyUsage::server_auth();
     let error =

@@ -1,8 +1,9 @@
 //! Keeps the certificates of this node in step with the cluster.
 //!
-//! Every few seconds the node compares what it should have, its `Demand`, with what it has. It asks
-//! the admins for a new certificate if its own is a day old or has the wrong names, and an admin
-//! also fetches the key of the authority. The result is published as `Certificates`.
+//! Every few seconds the node compares what it has with its `DesiredState`. It asks the admins for
+//! a new *issued* certificate if the current one is a day old or has the wrong names. An admin also
+//! fetches the key of the cluster's certificate authority. The user's *own* certificates are only
+//! read from their secrets, never renewed. The result is published as `Certificates`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,14 +34,14 @@ use super::{
 };
 
 /// Interval of the checks, and so the longest delay until a new agent has a certificate. A check
-/// walks through the shared values once or twice.
+/// scans the gossiped state once or twice.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Age at which a certificate is renewed, so that nearly its whole lifetime is always left.
 const RENEWAL_AGE: Duration = DAY;
-/// Time before the end of a certificate at which a person is warned. Public authorities are asked
-/// for a renewal earlier, at a third of the lifetime.
+/// Time before a certificate expires at which the user is warned. Certificates from public
+/// authorities are normally renewed earlier, when a third of their lifetime is left.
 const WARNING_TIME: Duration = DAY.saturating_mul(14);
-/// Time without a sufficient certificate that is no fault yet: an admin may be restarting.
+/// Delay before a missing or inadequate certificate is reported, since an admin may be restarting.
 const GRACE_PERIOD: Duration = Duration::from_mins(2);
 
 /// State between two checks.
@@ -48,12 +49,12 @@ const GRACE_PERIOD: Duration = Duration::from_mins(2);
 pub(super) struct RenewalState {
     /// Certificate from an admin, as it is stored and in parsed form.
     issued: Option<(IssuedCertificate, ServerCertificate)>,
-    /// Start of the time in which the issued certificate has not sufficed.
-    lacking_since: Option<Instant>,
+    /// Time since which the issued certificate has been missing, short of a name, or near expiry.
+    inadequate_since: Option<Instant>,
 }
 
 /// Part of the node's state that determines which keys and certificates it should have.
-struct Demand {
+struct DesiredState {
     cluster: ClusterId,
     is_admin: bool,
     authority: Option<Arc<TlsAuthority>>,
@@ -64,11 +65,11 @@ struct Demand {
     /// Names that the issued certificate should have.
     hosts: BTreeSet<String>,
     agent_hosts: BTreeSet<String>,
-    /// Secrets with the certificates that people have added.
+    /// Secrets with the user's own certificates.
     own: Vec<(SecretName, SecretValue)>,
 }
 
-impl Demand {
+impl DesiredState {
     fn read(node: &Node) -> Self {
         let authority = node.tls_authority();
         let admins = reachable_admins(node);
@@ -116,13 +117,15 @@ fn kept_key_prefix(node: &Node, authority: Option<&TlsAuthority>) -> Option<Stri
         return Some(KeyName { cluster, authority: authority.id }.file_name());
     }
 
-    // A node that has lost its database learns the authority again from the members. It therefore
-    // keeps all keys of this cluster, unless it knows that the authority was removed.
+    // No authority is known. This node may just have lost its database, and will then learn the
+    // authority again by gossip. So keep all of this cluster's keys, unless the authority was
+    // really removed. A removed gossip entry still has a version stamp; one never heard of has
+    // none.
     let was_removed = node.shared().stamp(&SharedKey::TlsAuthority).is_some();
     if was_removed { None } else { Some(cluster.to_string()) }
 }
 
-/// Decrypts the secrets with people's certificates, and skips those that this node cannot read.
+/// Decrypts the secrets with own certificates, and skips those that this node cannot read.
 fn open_own_secrets(node: &Node) -> Vec<(SecretName, SecretValue)> {
     let mut secrets = Vec::new();
     for entry in node.shared().iter() {
@@ -155,7 +158,7 @@ impl Https {
         let id = u64::from_be_bytes(entropy::bytes()?);
         let (authority, key) = authority::create(id, further_domains, clock::wall())?;
 
-        // The key is on the disk before any device can install the certificate.
+        // Store the key first, so that no device can install an authority whose key is then lost.
         self.files.write_key(KeyName { cluster, authority: id }, key).await?;
         let command = Command::SetTlsAuthority { authority: Some(Box::new(authority)) };
         self.requests.command(self.id, command).await?;
@@ -176,24 +179,25 @@ impl Https {
     /// Obtains the keys and certificates that this node lacks, and publishes the result.
     pub(crate) async fn renew(&self) {
         let mut state = self.renewal.lock().await;
-        let Ok(demand) = self.requests.read(Demand::read).await else { return };
+        let Ok(desired) = self.requests.read(DesiredState::read).await else { return };
 
-        if let Err(error) = self.files.delete_keys(demand.kept_keys.clone()).await {
+        if let Err(error) = self.files.delete_keys(desired.kept_keys.clone()).await {
             tracing::warn!(%error, "cannot delete the key of a former certificate authority");
         }
 
         let now = clock::wall();
-        let (own, mut faults) = read_own(&demand.own, now);
-        if let Some(authority) = &demand.authority {
-            self.fetch_key(&demand, authority.id).await;
-            self.renew_issued(&mut state, &demand, authority.id).await;
-            faults.extend(state.fault(&demand.hosts, now));
+        let (own, mut faults) = read_own(&desired.own, now);
+        if let Some(authority) = &desired.authority {
+            self.fetch_key(&desired, authority.id).await;
+            self.renew_issued(&mut state, &desired, authority.id).await;
+            faults.extend(state.fault(&desired.hosts, now));
         } else {
+            // Without an authority, forget the certificate that it had issued.
             *state = RenewalState::default();
         }
 
         let issued = state.issued.as_ref().map(|(_, certificate)| certificate.clone());
-        let Demand { authority, agent_hosts, .. } = demand;
+        let DesiredState { authority, agent_hosts, .. } = desired;
         self.certificates.send_replace(Certificates {
             authority,
             issued,
@@ -204,13 +208,13 @@ impl Https {
     }
 
     /// Obtains the key of the authority if this node is an admin without it.
-    async fn fetch_key(&self, demand: &Demand, authority: u64) {
-        let name = KeyName { cluster: demand.cluster, authority };
-        if !demand.is_admin || self.files.read_key(name).await.is_some() {
+    async fn fetch_key(&self, desired: &DesiredState, authority: u64) {
+        let name = KeyName { cluster: desired.cluster, authority };
+        if !desired.is_admin || self.files.read_key(name).await.is_some() {
             return;
         }
 
-        for admin in &demand.admins {
+        for admin in &desired.admins {
             let query = AuthorityKeyQuery { authority };
             let Some(key) = self.rpc.query(*admin, &query).await else { continue };
 
@@ -221,8 +225,8 @@ impl Https {
         }
     }
 
-    /// Asks the admins in turn, until this node has a fresh certificate with the demanded names.
-    async fn renew_issued(&self, state: &mut RenewalState, demand: &Demand, authority: u64) {
+    /// Asks the admins in turn, until this node has a fresh certificate with the desired names.
+    async fn renew_issued(&self, state: &mut RenewalState, desired: &DesiredState, authority: u64) {
         // Forget a certificate of a former authority. After a restart, begin with the stored file.
         state.issued.take_if(|(issued, _)| issued.authority != authority);
         if state.issued.is_none()
@@ -232,16 +236,16 @@ impl Https {
             state.issued = Some((stored, certificate));
         }
 
-        for admin in &demand.admins {
+        for admin in &desired.admins {
             let now = clock::wall();
-            if state.has_fresh_certificate(&demand.hosts, now) {
+            if state.has_fresh_certificate(&desired.hosts, now) {
                 return;
             }
 
             let Some(issued) = self.rpc.query(*admin, &CertificateQuery).await else { continue };
             let Some(certificate) = parse_issued(&issued, authority) else { continue };
-            // The answer is no improvement if the admin has a wrong clock, or does not know of a
-            // new agent yet.
+            // Skip a certificate that is no improvement: it is not fresh because the admin's clock
+            // is wrong, or it has the same names because the admin does not know a new agent yet.
             if !is_fresh(&issued, now) || state.has_fresh_certificate(&certificate.hosts, now) {
                 continue;
             }
@@ -262,23 +266,23 @@ impl RenewalState {
         is_fresh(issued, now) && certificate.hosts == *hosts
     }
 
-    /// Returns a sentence for people if the issued certificate has lacked one of `hosts`, or been
-    /// near its end, for longer than the grace period.
+    /// Returns a message for the user if the issued certificate has lacked one of `hosts`, or been
+    /// near expiry, for longer than the grace period.
     fn fault(&mut self, hosts: &BTreeSet<String>, now: Wall) -> Option<String> {
         let suffices = self.issued.as_ref().is_some_and(|(_, certificate)| {
             certificate.hosts.is_superset(hosts) && certificate.expires > now + WARNING_TIME
         });
         if suffices {
-            self.lacking_since = None;
+            self.inadequate_since = None;
             return None;
         }
 
-        let since = self.lacking_since.get_or_insert_with(Instant::now);
+        let since = self.inadequate_since.get_or_insert_with(Instant::now);
         if since.elapsed() < GRACE_PERIOD {
             return None;
         }
 
-        let text = "No admin gives this computer a new certificate. Turn on an admin and check \
+        let text = "No admin has renewed this computer's certificate. Turn on an admin and check \
                     its clock; if all former admins are lost, replace the certificate of the \
                     cluster.";
         Some(text.to_owned())
@@ -299,7 +303,7 @@ fn is_fresh(issued: &IssuedCertificate, now: Wall) -> bool {
     now.since(issued.issued) < RENEWAL_AGE && issued.issued.since(now) < RENEWAL_AGE
 }
 
-/// Parses the certificates of people, and returns them with their faults.
+/// Parses the own certificates. Also returns a message for each that is unusable or near expiry.
 fn read_own(
     secrets: &[(SecretName, SecretValue)],
     now: Wall,
@@ -344,7 +348,8 @@ mod tests {
         let certificate = ServerCertificate::from_issued(&issued).unwrap();
         assert!(is_fresh(&issued, NOW) && !is_fresh(&issued, NOW + DAY));
         assert!(!is_fresh(&issued, Wall(NOW.0 / 2)));
-        let mut state = RenewalState { issued: Some((issued, certificate)), lacking_since: None };
+        let mut state =
+            RenewalState { issued: Some((issued, certificate)), inadequate_since: None };
 
         for (wanted, now) in [(&more_hosts, NOW), (&hosts, NOW + DAY * 50)] {
             assert_eq!(state.fault(wanted, now), None);

@@ -24,9 +24,9 @@ use super::{
 /// Size of a block in bytes. An interruption loses at most one block. A block takes 130 ms on a
 /// gigabit link, which is far more than its two round trips.
 pub(super) const BLOCK_LEN: u64 = 16 << 20;
-/// Size of one read from a disk in bytes, large enough to hide the change to a blocking thread.
+/// Size of one disk read in bytes, large enough to amortize the switch to a blocking thread.
 pub(super) const BUFFER_LEN: usize = 256 << 10;
-/// Bytes that a copy leaves free, since the stores of the node are on the same disk.
+/// Disk space that a copy must leave free, because the node's own data is on the same disk.
 const RESERVE_BYTES: u64 = 1 << 30;
 /// Maximum number of parts of a split model. The largest published models have about 60.
 const MAX_PARTS: usize = 128;
@@ -57,19 +57,21 @@ impl GgufDownload<'_> {
         let mut new_files = Vec::new();
         for file in files {
             if fs::try_exists(self.folder.join(&file.name)).await.map_err(disk_error)? {
-                // The comparison reports progress, which would make a leftover draft count as
-                // verified. Usually there is no such draft, so the error is ignored.
+                // Comparing the finished file reports progress. If that file were deleted later,
+                // the next attempt would apply this progress to a leftover draft that nobody
+                // verified. So we delete the draft. Usually there is none, and the error is
+                // ignored.
                 let _ = fs::remove_file(self.drafts.join(&file.name)).await;
-                self.compare(file, start).await?;
+                self.verify_existing(file, start).await?;
             } else {
-                self.fill(file, start).await?;
+                self.fill_draft(file, start).await?;
                 new_files.push(&file.name);
             }
             start = start.saturating_add(file.size);
         }
 
-        // The files get their names only now that all are verified (K1). A name may have been taken
-        // during the download, and is not overwritten (K2).
+        // The files get their real names only now that all are verified. If another file has taken
+        // a name during the download, it is not overwritten (invariants K1, K2 in `model_copies`).
         for name in new_files {
             let path = self.folder.join(name);
             if fs::try_exists(&path).await.map_err(disk_error)? {
@@ -86,7 +88,7 @@ impl GgufDownload<'_> {
 
     /// Checks that a file in the folder equals the source's file. `start` is the position of the
     /// file in the model.
-    async fn compare(&mut self, file: &GgufFile, start: u64) -> Result<(), CopyError> {
+    async fn verify_existing(&mut self, file: &GgufFile, start: u64) -> Result<(), CopyError> {
         let mut local = File::open(self.folder.join(&file.name)).await.map_err(disk_error)?;
         if local.metadata().await.map_err(disk_error)?.len() != file.size {
             return Err(name_taken(&file.name));
@@ -105,7 +107,7 @@ impl GgufDownload<'_> {
     }
 
     /// Makes the draft of a file equal to the source's file, and syncs it to the disk.
-    async fn fill(&mut self, file: &GgufFile, start: u64) -> Result<(), CopyError> {
+    async fn fill_draft(&mut self, file: &GgufFile, start: u64) -> Result<(), CopyError> {
         let mut options = File::options();
         options.read(true).write(true).create(true).truncate(false);
         let mut draft = options.open(self.drafts.join(&file.name)).await.map_err(disk_error)?;
@@ -160,13 +162,13 @@ impl GgufDownload<'_> {
 async fn check_room(folder: &Path, drafts: &Path, files: &[GgufFile]) -> Result<(), CopyError> {
     let mut missing = 0_u64;
     for file in files {
-        let mut present = 0;
-        for place in [folder, drafts] {
-            if let Ok(metadata) = fs::metadata(place.join(&file.name)).await {
-                present = metadata.len();
+        let mut bytes_on_disk = 0;
+        for directory in [folder, drafts] {
+            if let Ok(metadata) = fs::metadata(directory.join(&file.name)).await {
+                bytes_on_disk = metadata.len();
             }
         }
-        missing = missing.saturating_add(file.size.saturating_sub(present));
+        missing = missing.saturating_add(file.size.saturating_sub(bytes_on_disk));
     }
 
     // If the free space is unknown, the download is attempted anyway.
@@ -208,7 +210,8 @@ pub(super) async fn checksum(file: &mut File, range: &FileRange) -> io::Result<[
     Ok(hasher.finalize().into())
 }
 
-/// Checks that the files of a source have distinct names of GGUF files, which stay in one folder.
+/// Validates the file names that a source has sent. Each must be a plain GGUF file name, so that it
+/// cannot escape the folder. They must also be strictly ascending, which rules out duplicates.
 pub(super) fn check_names(files: &[GgufFile]) -> Result<(), CopyError> {
     let is_valid = (1..=MAX_PARTS).contains(&files.len())
         && files.iter().all(|file| is_file_name(&file.name))
@@ -259,7 +262,7 @@ fn part_names(name: &str) -> Option<Vec<String>> {
 
 /// Returns the error for a file that is no model.
 pub(super) fn not_gguf() -> CopyError {
-    CopyError::refused("the file is no model in the format GGUF, with a name that ends in .gguf")
+    CopyError::refused("the file is not a GGUF model with a name that ends in .gguf")
 }
 
 fn name_taken(name: &str) -> CopyError {

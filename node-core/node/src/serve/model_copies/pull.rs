@@ -1,9 +1,12 @@
 //! Transfer of a model into the local Ollama, by its API alone.
 //!
-//! Ollama verifies an uploaded layer at once, but cannot resume the upload. It resumes a pull, but
-//! verifies only the layers that the last attempt has downloaded. The largest layer is therefore
-//! pulled, from a temporary registry on loopback, and all smaller layers are uploaded before. The
-//! pull gives the model a temporary name, and its real name is added once it is complete (K1).
+//! A model consists of files called *layers*, and Ollama can receive a layer in two ways. An upload
+//! is verified at once, but cannot be resumed. A pull can be resumed, but Ollama then verifies only
+//! the layers that the last attempt downloaded. To get both, we upload all the small layers, and
+//! let Ollama pull only the largest one from a temporary registry on loopback.
+//!
+//! The pull stores the model under a temporary name. The real name is added only once the model is
+//! complete and verified (invariant K1 in `model_copies`).
 
 use std::{io, time::Duration};
 
@@ -33,7 +36,8 @@ use super::{
 const WORK_TIMEOUT: Duration = Duration::from_hours(2);
 /// Maximum length of a line of progress in bytes; a line has about 200.
 const MAX_LINE_LEN: u64 = 16 << 10;
-/// Errors of a pull that has joined the download of the previous attempt, whose registry is closed.
+/// Errors that are worth a retry. Ollama may attach a new pull to the download of our previous
+/// attempt, which then fails because that attempt's registry is closed.
 const STALE_DOWNLOAD_ERRORS: [&str; 2] = ["context canceled", "max retries exceeded"];
 
 /// Transfer of one model.
@@ -63,7 +67,8 @@ impl OllamaPull<'_> {
 
         let temporary_name = self.transfer().await?;
 
-        // A person may have taken the name during the transfer (K2).
+        // Someone may have installed another model under this name during the transfer. We must not
+        // replace it (invariant K2 in `model_copies`), so we check again.
         match has_model(self.ollama, model, self.manifest).await {
             Ok(true) => {}
             Ok(false) => {
@@ -106,7 +111,8 @@ impl OllamaPull<'_> {
             layer: largest_layer,
         };
 
-        // The registry comes first, because an error of the source also makes the pull fail.
+        // When the source fails, the pull fails as well. The registry is polled first, so that we
+        // report the source's error, which is the real cause.
         tokio::select! {
             biased;
             error = registry.serve(model) => return Err(error),
@@ -200,7 +206,7 @@ pub(super) async fn find_ollama(host: &Host) -> Result<ServerClient, CopyError> 
         }
     }
 
-    Err(CopyError::interrupted("the receiving computer shares no Ollama that runs"))
+    Err(CopyError::interrupted("the receiving computer doesn't share a running Ollama"))
 }
 
 /// Returns `true` if Ollama has `model` with this manifest, and `false` if the name is free.
@@ -223,7 +229,7 @@ pub(super) async fn has_model(
     }
 }
 
-/// Returns `true` if Ollama lists `digest` for a model with this manifest.
+/// Whether `digest`, taken from Ollama's list of models, is the hash of `manifest`.
 pub(super) fn is_digest_of(digest: &str, manifest: &str) -> bool {
     // The manifest of a created model ends with a line break, which a pull drops in some versions
     // of Ollama.

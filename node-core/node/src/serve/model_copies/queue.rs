@@ -1,7 +1,8 @@
 //! Copies that this node receives, and the files that it offers; both outlast a restart.
 //!
 //! The handlers of queries add and remove copies, and `runner` works through the pending ones and
-//! records their progress. An *offer* permits one member to read one GGUF file of this node (K3).
+//! records their progress. An *offer* permits one member to read one GGUF file of this node;
+//! without an offer, a request for a path is refused (invariant K3 in `model_copies`).
 //! The whole table is saved as a JSON file when a copy or an offer is added, and when a copy ends.
 
 use std::{
@@ -38,7 +39,8 @@ const DRAFTS: &str = "incomplete";
 /// Copies and offers of this node; cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct CopyQueue {
-    /// Notifies only of added and removed copies, and of a write that begins to fail.
+    /// Subscribers are woken when a copy is added or removed, and when saving starts to fail. They
+    /// are not woken by progress.
     table: watch::Sender<CopyTable>,
     /// File of the table; the lock orders the writes.
     file: Arc<Mutex<PathBuf>>,
@@ -64,8 +66,8 @@ pub(super) struct CopyRecord {
     pub(super) item: SourceItem,
     /// Member that asked for the copy.
     pub(super) requester: NodeId,
-    /// Contents to which `view.done_bytes` refers. It is not stored, so that all blocks are
-    /// verified again after a crash.
+    /// Files that the source listed in the last attempt. `view.done_bytes` is trusted only while
+    /// the source lists the same files. Not saved, so all blocks are verified again after a crash.
     #[serde(skip)]
     listing: Option<ModelListing>,
     /// Number of attempts in a row without progress.
@@ -90,7 +92,7 @@ impl CopyTable {
     /// Adds a copy unless the same request is pending, and returns the state of the copy.
     fn add(&mut self, record: CopyRecord) -> Result<ModelCopyView, CopyError> {
         let same_request =
-            self.copies.iter().find(|copy| copy.is_pending() && copy.is_for(&record));
+            self.copies.iter().find(|copy| copy.is_pending() && copy.is_same_request(&record));
         if let Some(copy) = same_request {
             return Ok(copy.view.clone());
         }
@@ -121,7 +123,7 @@ impl CopyRecord {
     }
 
     /// Returns `true` if both records stand for the same request.
-    fn is_for(&self, other: &Self) -> bool {
+    fn is_same_request(&self, other: &Self) -> bool {
         self.view.from == other.view.from
             && self.item == other.item
             && self.requester == other.requester
@@ -133,7 +135,8 @@ impl CopyRecord {
 }
 
 impl CopyQueue {
-    /// Reads the table in `file`. A damaged table is replaced, as it holds only requests.
+    /// Reads the table in `file`. If the file is damaged, the queue starts empty: that loses only
+    /// requests, which can be repeated.
     pub(super) fn open(file: PathBuf, folder: PathBuf) -> Self {
         let mut table = CopyTable::read(&file).unwrap_or_else(|error| {
             if error.kind() != ErrorKind::NotFound {
@@ -165,7 +168,7 @@ impl CopyQueue {
     /// Lets the member `to` read the GGUF file at `path`.
     pub(crate) async fn offer(&self, to: NodeId, path: String) -> Result<(), CopyError> {
         let now = clock::wall();
-        self.edit(|table| {
+        self.edit_silently(|table| {
             table.offers.retain(|offer| offer.expires > now);
             if table.offers.len() >= MAX_OFFERS {
                 table.offers.remove(0);
@@ -182,8 +185,8 @@ impl CopyQueue {
         table.offers.iter().any(|offer| offer.to == to && offer.path == path && offer.expires > now)
     }
 
-    /// Adds a copy, and returns its state. The same request joins a pending copy, and any other
-    /// request replaces the copy of its name.
+    /// Adds a copy, and returns its state. Repeating a pending request changes nothing. Any other
+    /// request replaces the existing copy with the same model name.
     pub(super) async fn add(&self, record: CopyRecord) -> Result<ModelCopyView, CopyError> {
         // `send_modify` returns nothing, so the closure overwrites this value.
         let mut result = Ok(record.view.clone());
@@ -224,8 +227,9 @@ impl CopyQueue {
     pub(super) async fn withdrawn(&self, record: &CopyRecord) {
         let mut changes = self.changes();
         // Waiting cannot fail, because this queue holds the sender.
-        let _ =
-            changes.wait_for(|table| !table.copies.iter().any(|copy| copy.is_for(record))).await;
+        let _ = changes
+            .wait_for(|table| !table.copies.iter().any(|copy| copy.is_same_request(record)))
+            .await;
     }
 
     /// Starts an attempt. Returns the number of bytes that earlier attempts have received, or 0 if
@@ -304,17 +308,17 @@ impl CopyQueue {
         let _ = spawn_blocking(move || delete_drafts(&drafts, &kept)).await;
     }
 
-    /// Changes the stored copy that `record` stands for, unless it was withdrawn.
+    /// Changes the table's entry for `record`. Does nothing if the copy was removed or replaced.
     fn update(&self, record: &CopyRecord, change: impl FnOnce(&mut CopyRecord)) {
-        self.edit(|table| {
-            if let Some(copy) = table.copies.iter_mut().find(|copy| copy.is_for(record)) {
+        self.edit_silently(|table| {
+            if let Some(copy) = table.copies.iter_mut().find(|copy| copy.is_same_request(record)) {
                 change(copy);
             }
         });
     }
 
-    /// Changes the table without a notification.
-    fn edit(&self, change: impl FnOnce(&mut CopyTable)) {
+    /// Changes the table without waking its subscribers.
+    fn edit_silently(&self, change: impl FnOnce(&mut CopyTable)) {
         self.table.send_if_modified(|table| {
             change(table);
             false

@@ -17,7 +17,7 @@ use super::message::{
 };
 use crate::base::tunnel;
 
-/// Maximum number of bytes of one chunk, which is the most that one read of a tunnel returns.
+/// Maximum size of a chunk in bytes. A single read from a tunnel never returns more.
 const CHUNK_LEN: usize = 64 << 10;
 
 /// Tunnel on which the source has listed a model.
@@ -34,26 +34,26 @@ impl SourceReader {
         source: &CopySource,
     ) -> Result<(Self, ModelListing), CopyError> {
         let request = ModelFilesRequest(source.item.clone());
-        let tunnel = in_time(tunnel::open(net, source.node, &request)).await?;
+        let tunnel = with_timeout(tunnel::open(net, source.node, &request)).await?;
         Self::start(tunnel).await
     }
 
     /// Reads the contents of a model from an open tunnel.
     pub(super) async fn start(mut tunnel: Tunnel) -> Result<(Self, ModelListing), CopyError> {
-        let listing = in_time(tunnel::read::<ListingResponse>(&mut tunnel)).await??;
+        let listing = with_timeout(tunnel::read::<ListingResponse>(&mut tunnel)).await??;
         Ok((Self { tunnel, remaining: 0 }, listing))
     }
 
     /// Returns the BLAKE3 hash of a range.
     pub(super) async fn checksum(&mut self, range: FileRange) -> Result<[u8; 32], CopyError> {
-        in_time(tunnel::write(&mut self.tunnel, &FileRequest::Checksum(range))).await?;
-        in_time(tunnel::read(&mut self.tunnel)).await
+        with_timeout(tunnel::write(&mut self.tunnel, &FileRequest::Checksum(range))).await?;
+        with_timeout(tunnel::read(&mut self.tunnel)).await
     }
 
     /// Requests the bytes of a range, which [`Self::chunk`] then returns.
     pub(super) async fn request(&mut self, range: FileRange) -> Result<(), CopyError> {
         self.remaining = range.length;
-        in_time(tunnel::write(&mut self.tunnel, &FileRequest::Read(range))).await
+        with_timeout(tunnel::write(&mut self.tunnel, &FileRequest::Read(range))).await
     }
 
     /// Returns the next bytes of the requested range; `None` at its end.
@@ -64,7 +64,7 @@ impl SourceReader {
 
         let mut chunk = BytesMut::with_capacity(CHUNK_LEN);
         let mut rest = (&mut self.tunnel).take(self.remaining);
-        let length = in_time(rest.read_buf(&mut chunk)).await?;
+        let length = with_timeout(rest.read_buf(&mut chunk)).await?;
         if length == 0 {
             // The source has closed the tunnel before the end of the range.
             return Err(unreachable_source());
@@ -84,18 +84,20 @@ pub(super) fn stream(
     try_unfold(None, move |reader| next_chunk(reader, net.clone(), source.clone(), range.clone()))
 }
 
-/// One step of `stream`: returns the next chunk, and the reader for the following step. `reader` is
-/// `None` in the first step.
+/// State that `stream` carries from one step to the next; `None` until the tunnel is open.
+type StreamState = Option<SourceReader>;
+
+/// One step of `stream`: returns the next chunk and the new state, or `None` at the range's end.
 async fn next_chunk(
-    reader: Option<SourceReader>,
+    reader: StreamState,
     net: Net,
     source: CopySource,
     range: FileRange,
-) -> Result<Option<(Bytes, Option<SourceReader>)>, CopyError> {
+) -> Result<Option<(Bytes, StreamState)>, CopyError> {
     let mut reader = if let Some(reader) = reader {
         reader
     } else {
-        let (mut reader, _) = SourceReader::open(&net, &source).await?;
+        let (mut reader, _listing) = SourceReader::open(&net, &source).await?;
         reader.request(range).await?;
         reader
     };
@@ -104,13 +106,13 @@ async fn next_chunk(
     Ok(chunk.map(|chunk| (chunk, Some(reader))))
 }
 
-/// Returns the error for a source that is absent or silent.
+/// Returns the error for a source that cannot be reached or has stopped responding.
 pub(super) fn unreachable_source() -> CopyError {
     CopyError::interrupted("the sending computer does not answer")
 }
 
 /// Runs one operation on a tunnel, which must succeed within `SILENCE_TIMEOUT`.
-async fn in_time<T>(step: impl Future<Output = io::Result<T>>) -> Result<T, CopyError> {
+async fn with_timeout<T>(step: impl Future<Output = io::Result<T>>) -> Result<T, CopyError> {
     match timeout(SILENCE_TIMEOUT, step).await {
         Ok(Ok(value)) => Ok(value),
         _ => Err(unreachable_source()),

@@ -25,7 +25,7 @@ use crate::base::{Base, requests::RequestQueue};
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Timeout for the checks of a request. It is shorter than the timeout of the request itself.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(20);
-/// Maximum length of the name of a copy in bytes, as for the models in a list.
+/// Maximum length of a model's name in bytes, the same limit as in the cluster's list of models.
 const MAX_NAME_LEN: usize = 256;
 
 /// Parts of the node that a copy needs; cheap to clone.
@@ -94,7 +94,8 @@ impl CopyRunner {
 
         let CheckedCopySource { listing, total_bytes, .. } = self.open(requester, &source).await?;
         if let ModelListing::Ollama { manifest } = &listing {
-            // Only the error matters here: a different model may already have this name (K2).
+            // `has_model` fails if a different model already has this name, which a copy must never
+            // replace. Only that error matters here.
             let ollama = pull::find_ollama(&self.host).await?;
             pull::has_model(ollama, &model, manifest).await?;
         }
@@ -124,7 +125,7 @@ impl CopyRunner {
             .requests
             .view_now()
             .await
-            .map_err(|_| CopyError::interrupted("the receiving computer stops"))?;
+            .map_err(|_| CopyError::interrupted("the receiving computer is shutting down"))?;
         let member = match views.nodes.iter().find(|node| node.id == requester) {
             Some(member) if member.role >= Role::Operator => member,
             _ => {
@@ -141,7 +142,8 @@ impl CopyRunner {
             }
             (ModelListing::Ollama { .. }, SourceItem::File { .. }) => return Err(gguf::not_gguf()),
             (ModelListing::Ollama { manifest }, SourceItem::Served { .. }) => {
-                // Adding a model manages the server, which sharing alone does not permit.
+                // Sharing an Ollama lets others use its models, but not install new ones. So the
+                // request must come from this node, unless this node lets others run programs.
                 let is_own_request = member.this;
                 let is_open_to_cluster = views
                     .nodes
@@ -185,15 +187,16 @@ impl CopyRunner {
                 self.queue.try_save().await;
             }
 
-            let is_waiting = !self.queue.pending().is_empty() || self.queue.save_error().is_some();
+            let needs_retry = !self.queue.pending().is_empty() || self.queue.save_error().is_some();
             tokio::select! {
-                _ = changes.changed() => {}
-                () = sleep(RETRY_INTERVAL), if is_waiting => {}
-            }
+                            _ = changes.changed() => {}
+            () = sleep(RETRY_INTERVAL), if needs_retry => {}
+                        }
         }
     }
 
-    /// Copies a model until it is complete or a step fails. Returns the path of a GGUF file.
+    /// Copies a model until it is complete or a step fails. Returns the path of the first GGUF
+    /// file, or `None` for a model that went into Ollama.
     async fn attempt(&self, record: &CopyRecord) -> Result<Option<String>, CopyError> {
         let source = record.source();
         let CheckedCopySource { reader, listing, total_bytes } =

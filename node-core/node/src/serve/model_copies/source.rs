@@ -1,8 +1,8 @@
 //! Source of a copy: finds the files of a model, and sends parts of them.
 //!
-//! `serve` handles the tunnel that a receiver opens. It opens all files of the model first, and the
-//! receiver can then name only these files, never a path (K3). A shared server, Ollama or
-//! llama.cpp, is asked where it keeps its model.
+//! `serve` handles the tunnel that a receiver opens. It opens all files of the model first. The
+//! receiver can then ask only for these files, never for an arbitrary path (invariant K3 in
+//! `model_copies`). For a shared Ollama or llama.cpp, we ask the server where it keeps the files.
 
 use std::{
     collections::BTreeMap,
@@ -96,7 +96,8 @@ pub(super) async fn send(
             }
             FileRequest::Checksum(_) => {
                 let hash = gguf::checksum(&mut opened.file, range).await?;
-                // The hashes of one tunnel have to describe one version of the file.
+                // If the file has changed since we opened it, the receiver would end up with blocks
+                // from two versions, each with a valid hash. Close the tunnel instead.
                 if modified_us(&opened.file.metadata().await?) != opened.modified_us {
                     return Err(ErrorKind::InvalidData.into());
                 }
@@ -124,7 +125,7 @@ async fn open_served(host: &Host, agent: &Name, model: String) -> Result<OpenMod
     let found = ServerClient::all(host).into_iter().find(|(name, _)| name == agent);
     let Some((_, server)) = found else {
         return Err(CopyError::Interrupted(format!(
-            "{agent} is no running model server on the sending computer"
+            "{agent} is not a running model server on the sending computer"
         )));
     };
 
@@ -135,7 +136,7 @@ async fn open_served(host: &Host, agent: &Name, model: String) -> Result<OpenMod
     }
 }
 
-/// Opens a model of Ollama, whose Modelfile reveals the folder of the store.
+/// Opens an Ollama model. Its Modelfile reveals the *store*, the folder where Ollama keeps models.
 async fn open_from_ollama(server: ServerClient, model: &str) -> Result<OpenModel, CopyError> {
     let shown = server.call(Method::POST, "/api/show", Some(json!({ "model": model }))).await?;
     let store = shown.get("modelfile").and_then(Value::as_str).and_then(layers::store_of);
@@ -169,8 +170,9 @@ async fn open_from_llama_cpp(server: ServerClient, agent: &Name) -> Result<OpenM
 
 /// Opens the layers of the model whose manifest is at `manifest` in the store of Ollama.
 ///
-/// The server names the store, and may be a confined program. Links that leave the folder of the
-/// layers are therefore refused: they could lead to any file of the node's user.
+/// The path of the store comes from the server, which may be sandboxed while this node is not. By
+/// planting a symbolic link, the server could make us send any file that the node can read. Links
+/// that lead out of the `blobs` folder are therefore refused.
 pub(super) fn open_layers(store: &Path, manifest: &Path) -> Result<OpenModel, CopyError> {
     let unreadable = |error: io::Error| read_error(store, &error);
 
@@ -243,5 +245,7 @@ fn read_error(path: &Path, error: &io::Error) -> CopyError {
 async fn blocking(
     open: impl FnOnce() -> Result<OpenModel, CopyError> + Send + 'static,
 ) -> Result<OpenModel, CopyError> {
-    spawn_blocking(open).await.map_err(|_| CopyError::interrupted("the sending computer stops"))?
+    spawn_blocking(open)
+        .await
+        .map_err(|_| CopyError::interrupted("the sending computer is shutting down"))?
 }

@@ -64,8 +64,9 @@ struct ReportedUsage {
 /// Number of bytes at the end of a response in which the usage is searched. Only a few fields
 /// follow the usage.
 const TAIL_LEN: usize = 4 << 10;
-/// Minimum duration of a stream that shows the speed of its server. A shorter stream may have been
-/// held back, as Ollama does with the call of a tool, so its time counts from the request.
+/// Shortest stream from which a server's speed can be measured. A shorter one may have been
+/// generated first and then sent in one burst, as Ollama does with tool calls. That would look
+/// impossibly fast, so such a stream is timed from the request instead.
 const MIN_STREAM_DURATION: Duration = Duration::from_millis(100);
 
 impl<B> MeteredBody<B> {
@@ -179,7 +180,7 @@ impl TokenMeter {
         let tail_start = data.len().saturating_sub(TAIL_LEN);
         self.tail.extend(data.get(tail_start..).unwrap_or_default());
 
-        // The tail may grow to twice its length, because each truncation moves the remaining bytes.
+        // Trimming moves all remaining bytes, so we wait until the tail is twice `TAIL_LEN`.
         let surplus = self.tail.len().saturating_sub(TAIL_LEN);
         if surplus > TAIL_LEN {
             drop(self.tail.drain(..surplus));
@@ -195,8 +196,8 @@ impl TokenMeter {
                 usage.completion_tokens.or(usage.output_tokens).unwrap_or_default(),
             ),
             None => (
-                self.number_of("\"prompt_eval_count\":").unwrap_or_default(),
-                self.number_of("\"eval_count\":").unwrap_or(self.events),
+                self.number_after("\"prompt_eval_count\":").unwrap_or_default(),
+                self.number_after("\"eval_count\":").unwrap_or(self.events),
             ),
         }
     }
@@ -206,7 +207,7 @@ impl TokenMeter {
     }
 
     /// Returns the number after the last `label`. Ollama reports its usage in fields of this kind.
-    fn number_of(&self, label: &str) -> Option<u64> {
+    fn number_after(&self, label: &str) -> Option<u64> {
         let text = self.text();
         let (_, rest) = text.rsplit_once(label)?;
         let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;

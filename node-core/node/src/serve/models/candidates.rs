@@ -1,9 +1,11 @@
 //! Servers that may answer a request for a model.
 //!
 //! A request names a model, or an alias that the settings map to several models. This module finds
-//! the matching servers and describes their load and speed; `choice` then ranks them. A hosted API
-//! runs outside the cluster, so it gets no request for a model that the cluster's own servers have,
-//! unless the settings select it.
+//! the matching servers and describes their load and speed; `choice` then ranks them.
+//!
+//! A *hosted* API runs outside the cluster, whereas a *local* model runs on any of its computers.
+//! If both have the same name, a private prompt could leave the cluster by accident. The hosted API
+//! therefore gets no requests for that name, unless the settings list it as preferred or fallback.
 
 #[cfg(test)]
 mod tests;
@@ -26,7 +28,7 @@ use super::{
 /// Maximum number of speeds in a report, far more than the models that one computer uses.
 const MAX_REPORTED_SPEEDS: usize = 256;
 
-/// Rank of a server among the servers of a model, the first choice first.
+/// Rank of a server among those that have a model. Earlier variants are chosen first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum ServerPriority {
@@ -36,7 +38,7 @@ pub enum ServerPriority {
     Normal,
     /// Gets only the requests that no other server takes.
     Fallback,
-    /// Hosted API that gets no request for a model of the cluster's own servers.
+    /// Hosted API, used only for models that no server inside the cluster has.
     Separate,
 }
 
@@ -64,7 +66,7 @@ pub(super) struct Computer {
     pub(super) video_used_mib: u64,
 }
 
-/// Model of a server.
+/// One model on one server: a possible destination for a request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Candidate<'a> {
     pub(super) agent: &'a Name,
@@ -88,8 +90,8 @@ impl Candidate<'_> {
 }
 
 impl Computer {
-    /// Returns `true` unless other work takes the video memory that a model needs. A model that is
-    /// larger than the GPUs needs three quarters of them, which leaves room for the desktop.
+    /// Whether enough video memory is free to load a model. We never require more than three
+    /// quarters of the total, however large the model is, because the desktop always uses some.
     fn has_room_for(&self, size_mib: u32) -> bool {
         let needed_mib = u64::from(size_mib).min(self.video_mib / 4 * 3);
         self.video_mib.saturating_sub(self.video_used_mib) >= needed_mib
@@ -174,7 +176,10 @@ impl ModelTable {
     pub(super) fn candidates(&self, name: &str) -> Vec<Candidate<'_>> {
         let targets = self.routing.alias_targets(name);
         let is_alias = !targets.is_empty();
-        // An alias must not select a hosted model that merely happens to have the alias's name.
+
+        // Look for the alias's targets first, then for the name itself. Each comes with a flag that
+        // says whether a hosted API may serve it. The targets were chosen explicitly, so it may.
+        // But an alias must not select a hosted model that merely happens to share its name.
         let wanted_models =
             targets.iter().map(|target| (target.as_str(), true)).chain(once((name, !is_alias)));
 
@@ -185,7 +190,7 @@ impl ModelTable {
                     continue;
                 }
 
-                // Prompts for a model of the cluster's own servers must not leave the cluster.
+                // Prompts for a local model must not leave the cluster.
                 let priority = self.routing.priority(found.agent, found.model);
                 let is_separate = priority == ServerPriority::Separate;
                 if is_separate && (!may_be_hosted || self.is_local(wanted)) {
@@ -208,18 +213,21 @@ impl ModelTable {
 
     /// Returns `true` if a server of the cluster itself has the model, or had it when it last ran.
     pub(super) fn is_local(&self, name: &str) -> bool {
-        let listed = self
+        let in_model_lists = self
             .served_models()
             .filter(|it| !it.model.facts.is_hosted)
             .map(|it| it.model.id.as_str());
-        let stored = self.routing.local_names.ids();
-        let reported =
+        let remembered_here = self.routing.local_names.ids();
+        let remembered_by_members =
             self.fresh_reports().flat_map(|report| &report.local_names).map(String::as_str);
 
-        listed.chain(stored).chain(reported).any(|id| is_same_model(id, name))
+        in_model_lists
+            .chain(remembered_here)
+            .chain(remembered_by_members)
+            .any(|id| is_same_model(id, name))
     }
 
-    /// Returns `true` if `name`, or a model of that alias, is a model of the cluster's own servers.
+    /// Whether `name` is a local model, or an alias for at least one local model.
     pub(super) fn is_known(&self, name: &str) -> bool {
         let targets = self.routing.alias_targets(name);
         targets.iter().any(|target| self.is_local(target)) || self.is_local(name)
@@ -242,7 +250,8 @@ impl ModelTable {
             .filter(|speed| speed.agent == *agent && speed.model == model.id)
             .map(|speed| Duration::from_micros(speed.token_us))
             .min();
-        // A single measurement may include loading the model, so a member's report is preferred.
+        // Use our own measurements once we have several. A single one may include the time to load
+        // the model, so it is used only if no other member reports a speed.
         let token_time = record.settled_token_time().or(reported_time).or(record.token_time());
         let in_flight =
             self.uses_of(agent).map(|(_, usage)| usage.in_flight).fold(0, u32::saturating_add);
@@ -263,6 +272,7 @@ impl ModelTable {
     /// Determines whether a model is in memory, and otherwise whether its computer has room for it.
     fn residence(&self, candidate: &Candidate<'_>, record: &SpeedRecord) -> Residence {
         let facts = &candidate.model.facts;
+        // If a server does not say whether the model is loaded, we assume that it is.
         if facts.is_loaded != Some(false) || record.is_loaded() {
             return Residence::Loaded;
         }
@@ -278,8 +288,8 @@ impl ModelTable {
         Residence::OnDisk
     }
 
-    /// Counts a request for `name` in the records of all its servers. Returns the id of the model
-    /// on `agent`, which gets the request.
+    /// Records that `agent` gets a request for `name`, and that the model's other servers were
+    /// skipped. Returns the id under which `agent` lists the model.
     pub(super) fn count_request(&mut self, agent: &Name, name: &str) -> Option<String> {
         let models: Vec<(Name, String)> = self
             .candidates(name)

@@ -31,7 +31,7 @@ pub(crate) enum ModelError {
     /// The path or the method is not part of the API.
     #[error("there is no {path}: Covey passes on only POST requests that run a model")]
     UnknownPath { path: String },
-    /// The request to the address of a server would not only use its models.
+    /// The request would manage a server, for example delete a model, rather than use its models.
     #[error(
         "{request} is not shared: Covey shares the use of a model server; manage the server at its \
         own port, on its computer"
@@ -43,7 +43,7 @@ pub(crate) enum ModelError {
     /// The servers with the model did not accept the request in time.
     #[error("no computer with the model `{model}` answers: start it, or its model server")]
     Away { model: String },
-    /// The only computer with the model sleeps or is lost, and a magic packet was sent to it.
+    /// The only computer with the model is asleep or down, and was sent a Wake-on-LAN packet.
     #[error(
         "the computer with the model `{model}` is down: Covey sent it a wake-up signal; \
         try again in a minute, or start it"
@@ -52,26 +52,28 @@ pub(crate) enum ModelError {
     /// All servers with the model are reserved for other accounts.
     #[error("the model `{model}` is not available: {reservation}")]
     Reserved { model: String, reservation: String },
-    /// All servers with the model have used up their tokens of today.
+    /// All servers with the model have exhausted their daily budget of tokens.
     #[error("the daily budget of tokens for the model `{model}` is used up until midnight UTC")]
     UsedUp { model: String },
     /// A device without Covey has sent no key.
-    #[error("this address needs an API key: create one on the page Models of Covey")]
+    #[error("this address needs an API key: create one on Covey's Models page")]
     NoKey,
     /// The key is unknown, revoked or void.
-    #[error("the API key is not valid: create one on the page Models of Covey")]
+    #[error("the API key is not valid: create one on Covey's Models page")]
     InvalidKey,
     /// The key has used up its tokens.
     #[error("the key `{key}` has used up its budget of tokens until {}", end_of(*.period))]
     KeyUsedUp { key: Name, period: BudgetPeriod },
     /// The server demands a key, which Covey does not have.
-    #[error("the model server `{agent}` demands a key: remove it, and share it again with its key")]
+    #[error(
+        "the model server `{agent}` requires a key: remove it, and share it again with its key"
+    )]
     ServerNeedsKey { agent: Name },
-    /// The request has the API of Ollama, and only other servers have the model.
+    /// The request uses Ollama's API, but only other kinds of servers have the model.
     #[error("no Ollama of this cluster has the model `{model}`: use the API of OpenAI at `/v1`")]
     NotAtOllama { model: String },
     /// The node stops.
-    #[error("Covey stops on this computer")]
+    #[error("Covey is stopping on this computer")]
     Stopping,
     /// The server was lost before the end of its response.
     #[error("{0}")]

@@ -27,20 +27,20 @@ pub struct ModelFacts {
     pub context_tokens: Option<u32>,
     /// Start of the hash of the model's files.
     pub digest: Option<String>,
-    /// Further fields of the server's list as a JSON object; empty without any.
+    /// Non-standard fields of the model's entry in `/v1/models`, as a JSON object; empty if none.
     pub own_fields: String,
     /// `true` if the server speaks the API of Ollama.
     pub is_ollama: bool,
 }
 
-/// Places of the context length in the lists of llama.cpp, vLLM, OpenRouter, Groq and Mistral.
+/// JSON pointers to the context length, for llama.cpp, vLLM, OpenRouter, Groq and Mistral.
 const CONTEXT_POINTERS: [&str; 5] =
     ["/meta/n_ctx", "/max_model_len", "/context_length", "/context_window", "/max_context_length"];
 /// Fields that are not passed on. Covey sets the first two itself, and `status` of llama.cpp
 /// contains the command line of the server.
 const OMITTED_FIELDS: [&str; 4] = ["object", "owned_by", "status", "permission"];
-/// Maximum length of the own fields of all models of a server in bytes, because they are part of
-/// every report.
+/// Limit in bytes on `own_fields`, summed over a server's models. The fields are sent to the other
+/// members with every report, so they must stay small.
 const MAX_OWN_FIELDS_LEN: usize = 16 << 10;
 /// Number of characters of a digest that are kept, as in `ollama list`.
 const DIGEST_LEN: usize = 12;
@@ -50,10 +50,11 @@ const MAX_LIST_LEN: usize = 1 << 20;
 const LIST_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ModelFacts {
-    /// Reads the further fields of an entry of `/v1/models`.
+    /// Reads the facts from the non-standard fields of an entry in `/v1/models`.
     pub(super) fn from_fields(fields: Map<String, Value>) -> Self {
         let mut entry = Value::Object(fields);
-        let context_tokens = CONTEXT_POINTERS.iter().find_map(|at| count(entry.pointer(at)?));
+        let context_tokens =
+            CONTEXT_POINTERS.iter().find_map(|at| positive_number(entry.pointer(at)?));
         let is_loaded = entry
             .pointer("/status/value")
             .and_then(Value::as_str)
@@ -71,7 +72,7 @@ impl ModelFacts {
     }
 }
 
-/// Drops the own fields of a server's models if they are too long.
+/// Clears `own_fields` of all of a server's models if they are too long in total.
 pub(super) fn limit_own_fields(models: &mut [ServedModel]) {
     let total_len: usize = models.iter().map(|model| model.facts.own_fields.len()).sum();
     if total_len > MAX_OWN_FIELDS_LEN {
@@ -83,8 +84,8 @@ pub(super) fn limit_own_fields(models: &mut [ServedModel]) {
 
 /// Adds the facts that Ollama and LM Studio state only in their own APIs.
 ///
-/// Returns `None` if the server does not respond. The list is then incomplete: it does not show the
-/// cloud models of Ollama as hosted.
+/// Returns `None` if the server does not respond in time. The caller must then discard `models`,
+/// because Ollama's cloud models have not been marked as hosted, and would pass for local ones.
 pub(super) async fn complete(port: u16, models: &mut [ServedModel]) -> Option<()> {
     // Neither Ollama nor LM Studio adds fields to its list, so a server that does is not asked.
     if models.iter().all(|model| !model.facts.own_fields.is_empty()) {
@@ -135,7 +136,8 @@ fn add_ollama_facts(models: &mut [ServedModel], stored: &Value, running: Option<
 
         let loaded = running.and_then(|list| find_entry(list, "name", id));
         facts.is_loaded = if running.is_some() { Some(loaded.is_some()) } else { None };
-        facts.context_tokens = loaded.and_then(|loaded| count(loaded.get("context_length")?));
+        facts.context_tokens =
+            loaded.and_then(|loaded| positive_number(loaded.get("context_length")?));
 
         let size = entry.get("size").and_then(Value::as_u64);
         let digest = entry.get("digest").and_then(Value::as_str);
@@ -149,7 +151,7 @@ fn add_lm_studio_facts(models: &mut [ServedModel], list: &Value) {
         let Some(entry) = find_entry(list, "id", id) else { continue };
 
         facts.is_loaded = entry.get("state").map(|state| state != "not-loaded");
-        if let Some(tokens) = entry.get("loaded_context_length").and_then(count) {
+        if let Some(tokens) = entry.get("loaded_context_length").and_then(positive_number) {
             facts.context_tokens = Some(tokens);
         }
     }
@@ -161,7 +163,7 @@ fn find_entry<'a>(list: &'a Value, key: &str, id: &str) -> Option<&'a Value> {
 }
 
 /// Reads a positive number.
-fn count(value: &Value) -> Option<u32> {
+fn positive_number(value: &Value) -> Option<u32> {
     u32::try_from(value.as_u64()?).ok().filter(|count| *count > 0)
 }
 

@@ -15,11 +15,12 @@ use super::{
     matches_model_name,
 };
 
-/// Parts of the names of common models that cannot chat. The list of a server states no kinds.
-const OTHER_KINDS: [&str; 8] =
+/// Substrings that identify common models that cannot chat. We have to guess from the name, because
+/// `/v1/models` does not say what a model is for.
+const NON_CHAT_MARKERS: [&str; 8] =
     ["embed", "minilm", "bge-", "rerank", "whisper", "tts", "diffusion", "paraphrase"];
 
-/// State of a model on a server, as the choice of a server sees it.
+/// State of a model on one server, with the values that are used to route requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ModelStanding {
     pub(crate) facts: ModelFacts,
@@ -31,7 +32,7 @@ pub(crate) struct ModelStanding {
     pub(crate) conflict: Option<NameConflict>,
 }
 
-/// Consequence of another server that has a model of the same name.
+/// Problem that arises when two servers have a model of the same name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum NameConflict {
@@ -44,7 +45,7 @@ pub enum NameConflict {
 /// Returns `false` if the name is that of a model for embeddings, ranking, speech or images.
 pub(crate) fn can_chat(model: &str) -> bool {
     let name = model.to_ascii_lowercase();
-    !OTHER_KINDS.iter().any(|kind| name.contains(kind))
+    !NON_CHAT_MARKERS.iter().any(|kind| name.contains(kind))
 }
 
 impl Models {
@@ -58,7 +59,8 @@ impl Models {
         let candidate = copies.iter().filter(|it| it.agent == agent).min_by_key(|it| it.age)?;
         let host = table.host(candidate);
 
-        // The residence also reflects answers since the server was last probed.
+        // The last probe may be out of date. `residence` also takes into account that a model must
+        // be loaded if it has just answered.
         let mut facts = candidate.model.facts.clone();
         if let Some(is_loaded) = &mut facts.is_loaded {
             *is_loaded = host.residence == Residence::Loaded;
@@ -121,8 +123,8 @@ impl Models {
     }
 }
 
-/// Describes a model with the fields of the server with the shortest context, because a request may
-/// reach any of the servers.
+/// Builds a model's entry for `/v1/models`; `None` if it has no servers. A request may reach any of
+/// the servers, so the entry describes the one with the shortest context.
 fn entry(id: &str, servers: &[Candidate<'_>]) -> Option<Value> {
     let facts = servers.iter().map(|it| &it.model.facts).min_by_key(|facts| {
         // Among equal contexts, a server that describes the model further is preferred.

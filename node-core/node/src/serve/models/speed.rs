@@ -10,7 +10,8 @@ use tokio::time::Instant;
 
 /// Number of answers that count. A server that has become slow is noticed after this many.
 const WINDOW_LEN: usize = 5;
-/// Number of requests that measure a server, because the first may include loading the model.
+/// Number of requests sent to a new server to measure it. One is not enough, because the first may
+/// include loading the model.
 const FIRST_TRIALS: u32 = 2;
 /// Number of requests to other servers after which a server is measured again. A slow server
 /// therefore gets 2 % of the requests.
@@ -34,7 +35,8 @@ pub(super) enum Trial {
 #[derive(Clone, Debug, Default)]
 pub(super) struct SpeedRecord {
     /// Time per token of the last answers, the oldest first.
-    token_times: VecDeque<Duration>,
+    /// Total number of requests. Failed ones count too; otherwise a server that always fails would
+    /// never finish its first trials.
     /// Requests, answered or not, so that a server that always fails gets no further trials.
     requests: u32,
     /// Requests that went to other servers since the last request to this server.
@@ -80,7 +82,7 @@ impl SpeedRecord {
         self.token_times.iter().min().copied()
     }
 
-    /// Returns the recent time per token, once the first trials are over.
+    /// Like `token_time`, but `None` until at least two answers have been measured.
     pub(super) fn settled_token_time(&self) -> Option<Duration> {
         if self.token_times.len() > 1 { self.token_time() } else { None }
     }

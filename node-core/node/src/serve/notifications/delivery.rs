@@ -1,7 +1,7 @@
 //! Delivery of notifications to one destination.
 //!
-//! A destination is a webhook, a topic of ntfy, or an email address. Its URL, or the password of
-//! the mail server, may be stored as a secret, which is opened for each attempt.
+//! A destination is a webhook, an ntfy topic, or an email address. Its URL, or the mail server's
+//! password, may be stored as a secret, which is decrypted anew for each attempt.
 
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(crate) enum DeliveryError {
     TimedOut,
 }
 
-/// Timeout of an attempt; a person may wait for the outcome.
+/// Timeout of one attempt. It is short, because a person may be waiting for a test message.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sends a notification to a destination.
@@ -61,7 +61,7 @@ async fn send(
     mail_server: &MailServer,
     message: &OutgoingMessage,
 ) -> Result<(), DeliveryError> {
-    let target = match open(requests, target.secret()).await? {
+    let target = match decrypt_secret(requests, target.secret()).await? {
         Some(url) => target.with_url(url.reveal()),
         None => target.clone(),
     };
@@ -85,7 +85,7 @@ async fn send(
             post(url, &headers, message.body().to_owned()).await
         }
         AlertTarget::Mail(address) => {
-            let password = open(requests, mail_server.secret()).await?;
+            let password = decrypt_secret(requests, mail_server.secret()).await?;
             let with_password =
                 password.map(|password| mail_server.with_password(password.reveal()));
             let server = with_password.as_ref().unwrap_or(mail_server);
@@ -96,7 +96,7 @@ async fn send(
 }
 
 /// Returns the value of `secret`; `None` for a setting that refers to no secret.
-async fn open(
+async fn decrypt_secret(
     requests: &RequestQueue,
     secret: Option<SecretName>,
 ) -> Result<Option<SecretValue>, DeliveryError> {

@@ -23,11 +23,11 @@ pub(crate) struct OutgoingMessage {
     /// Id that stays the same in every attempt, even if another node makes the attempt.
     pub(super) id: String,
     pub(super) level: MessageLevel,
-    /// Sentence for people.
+    /// Title of the message: one sentence for people.
     pub(super) text: String,
     /// Cause and consequence; may be empty.
     detail: String,
-    /// Address of the matching page of a paired panel.
+    /// Link to the relevant page of the panel; `None` if no paired device could open it.
     pub(super) link: Option<String>,
     problem: Option<ProblemKey>,
     /// Name of the problem's subject.
@@ -95,7 +95,7 @@ impl OutgoingMessage {
                 format!("missed/{}", since.0),
                 MessageLevel::Info,
                 "Notifications from Covey arrive again",
-                "You may have missed some. The page Activity shows what happened.",
+                "You may have missed some. The Activity page shows what happened.",
             ),
         };
 
@@ -104,7 +104,13 @@ impl OutgoingMessage {
 
     /// Creates a test notification from the node called `name`.
     pub(crate) fn test(now: Wall, name: &str) -> Self {
-        Self::new(format!("test/{}", now.0), MessageLevel::Info, &format!("Test from {name}"), "")
+        let no_detail = "";
+        Self::new(
+            format!("test/{}", now.0),
+            MessageLevel::Info,
+            &format!("Test from {name}"),
+            no_detail,
+        )
     }
 
     /// Returns the text below the title, which is never empty.
@@ -112,7 +118,7 @@ impl OutgoingMessage {
         if self.detail.is_empty() { &self.text } else { &self.detail }
     }
 
-    /// Returns the sentence as the value of an HTTP header, if necessary encoded as in RFC 2047.
+    /// Returns the title as the value of an HTTP header, if necessary encoded as in RFC 2047.
     pub(super) fn title_header(&self) -> String {
         if self.text.is_ascii() {
             return self.text.clone();
@@ -157,11 +163,11 @@ impl OutgoingMessage {
                 format!("on {}", node.subject_name(&Subject::Node(question.by)))
             }
         };
-        let place = match question.node {
+        let on_computer = match question.node {
             Some(addressee) => format!(" on {}", node.subject_name(&Subject::Node(addressee))),
             None => String::new(),
         };
-        let detail = format!("Asked {asker}. Open Covey{place} to answer.");
+        let detail = format!("Asked {asker}. Open Covey{on_computer} to answer.");
 
         let id = format!("question/{}/{}", question.id, question.at.0);
         let message = Self::new(id, MessageLevel::Question, &question.text, &detail);

@@ -1,7 +1,8 @@
-//! Half of `exec` that runs on the node of the agent.
+//! Half of `exec` that runs on the agent's node.
 //!
 //! The service checks the rights of the requesting member, starts the command, and connects the
-//! command's input and output to the tunnel. The check is repeated while the command runs (X1).
+//! command's input and output to the tunnel. The check is repeated while the command runs, so a
+//! member that loses its rights also loses its open shells (invariant X1 in `work::exec`).
 
 use std::sync::Arc;
 
@@ -39,7 +40,7 @@ pub(super) struct ExecService {
 }
 
 impl ExecService {
-    /// Serves the request of `from` until that node closes the tunnel, or loses its rights (X1).
+    /// Serves the request of `from` until that node closes the tunnel, or loses its rights.
     pub(super) async fn serve(self, from: NodeId, request: ExecRequest, tunnel: Tunnel) {
         let (mut reader, mut writer) = split(tunnel);
 
@@ -50,19 +51,20 @@ impl ExecService {
         }
 
         let Ok((spec, ExecStreams { input, mut output })) = result else {
-            // The requester closes first, because closing a tunnel may discard its last message.
+            // Wait for the requester to close the tunnel. Closing it here could discard the refusal
+            // before it is read.
             let _closed = read::<ExecInput>(&mut reader).await;
             return;
         };
 
         let forward_input = async {
             while let Ok(piece) = read::<ExecInput>(&mut reader).await {
-                // Input for a command that reads no more is discarded.
+                // If the command has stopped reading, further input is discarded.
                 let _unread = input.send(piece).await;
             }
         };
         let loss_of_rights = async {
-            while self.check(&spec, from).await.is_ok() {
+            while self.check_rights(&spec, from).await.is_ok() {
                 sleep(CHECK_INTERVAL).await;
             }
         };
@@ -83,10 +85,11 @@ impl ExecService {
     ) -> Result<(Arc<AgentSpec>, ExecStreams), String> {
         let ExecRequest { agent, command } = request;
         let (epoch, spec) = self.host.exec_target(&agent)?;
-        self.check(&spec, from).await?;
+        self.check_rights(&spec, from).await?;
         let views = self.requests.view_now().await.map_err(|error| error.to_string())?;
 
-        // The user of this computer has a shell here anyway, and must be able to repair a service.
+        // While this computer is reserved, other members may not run commands on it. Its own user
+        // is exempt: they have a shell here anyway, and must be able to repair a service.
         if from != self.node
             && let Some(reservation) = held_by_other(&self.consensus, self.node, from)
         {
@@ -99,22 +102,22 @@ impl ExecService {
     }
 
     /// Checks that the member `from` may run commands in the agent.
-    async fn check(&self, spec: &Arc<AgentSpec>, from: NodeId) -> Result<(), String> {
+    async fn check_rights(&self, spec: &Arc<AgentSpec>, from: NodeId) -> Result<(), String> {
         let spec = Arc::clone(spec);
         let verdict = self.requests.read(move |node| node.check_exec(&spec, from)).await;
         verdict.map_err(|error| error.to_string())?
     }
 }
 
-/// Writes the output of a command to the tunnel. Returns only once the tunnel is closed, so that
-/// the requester gets the last message.
+/// Writes the output of a command to the tunnel. After the last output, it waits for the requester
+/// to close the tunnel, because closing it here could discard that output.
 async fn forward_output(
     output: &mut mpsc::Receiver<ExecOutput>,
     writer: &mut (impl AsyncWrite + Unpin),
 ) {
     let mut has_ended = false;
     loop {
-        // `None` is an empty message, whose failure reveals a closed tunnel.
+        // `None` is sent as a keep-alive. When writing it fails, we know that the tunnel is closed.
         let piece = if has_ended {
             sleep(CHECK_INTERVAL).await;
             None

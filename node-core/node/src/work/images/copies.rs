@@ -25,7 +25,8 @@ use crate::base::{
     tunnel::{self, TunnelRequest},
 };
 
-/// Request for an image of an agent. The response is `true` and an archive, or `false`.
+/// Request for one of an agent's images. The response is a `bool` that says whether the member has
+/// the image, followed by the image's archive if it does.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct ImageCopyRequest {
     agent: Name,
@@ -82,7 +83,7 @@ impl NodeImages {
 
             check_room().await?;
             if let Err(error) = store.ensure(image).await
-                && !self.copy(&store, agent, image).await
+                && !self.copy_from_members(&store, agent, image).await
             {
                 return Err(error.to_string());
             }
@@ -91,7 +92,7 @@ impl NodeImages {
         Ok(())
     }
 
-    /// Serves the request of the member `to`.
+    /// Streams the requested image to the member `to`, if that member is allowed to have it.
     pub(super) async fn send(self, to: NodeId, request: ImageCopyRequest, mut tunnel: Tunnel) {
         let image = request.image.clone();
         let may_send =
@@ -110,7 +111,12 @@ impl NodeImages {
     }
 
     /// Asks the members for an image, one after another. Returns `true` once a member has sent it.
-    async fn copy(&self, store: &ImageStore, agent: &Name, image: &PinnedImage) -> bool {
+    async fn copy_from_members(
+        &self,
+        store: &ImageStore,
+        agent: &Name,
+        image: &PinnedImage,
+    ) -> bool {
         // The engine can find a copied image only by its id.
         if image.id.is_none() {
             return false;

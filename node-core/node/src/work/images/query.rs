@@ -32,13 +32,13 @@ pub(crate) struct ImageQuery {
 /// Work that an [`ImageQuery`] asks for.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum ImageAction {
-    /// Responds with the pins of the images that run.
+    /// Responds with pins (the exact ids and digests) of the images that are running.
     Pin,
     /// Looks for newer images, and publishes the result.
     Check,
     /// Pulls the newest images of these services, and responds with those that differ.
     Pull(Vec<String>),
-    /// Gets the images of the version with this number.
+    /// Downloads the images that this version of the agent's specification needs.
     Fetch(u32),
 }
 
@@ -78,11 +78,12 @@ fn find_host(node: &Node, name: &Name) -> Option<(Name, NodeId)> {
 
     let first_instance = spec.instances().next()?;
     let agent = node.agent(&first_instance)?;
+    // `agent.pin` is the node that the agent is pinned to; it has nothing to do with image pins.
     let host = agent.node.or(agent.pin).unwrap_or(agent.owner);
     Some((agent.id, host))
 }
 
-/// Answers a query; refuses it unless this node would run the agent for the member `from`.
+/// Answers a query. Returns `None` if `from` is not allowed to run this agent on this node.
 pub(super) async fn answer(
     images: NodeImages,
     from: NodeId,
@@ -114,17 +115,17 @@ async fn execute(
     let Runtime::Project(project) = &spec.runtime else { return Ok(pins) };
 
     let store = images.host.images(Some(&query.agent)).await.map_err(|error| error.to_string())?;
-    let mut present = spec.runtime.images();
+    let mut spec_images = spec.runtime.images();
 
     match query.action {
         ImageAction::Pin => {
             pins = store.running(&query.agent, project).await.map_err(|error| error.to_string())?;
         }
-        ImageAction::Check => upkeep::check(images, &store, &spec.name, present).await,
-        ImageAction::Fetch(_) => images.fetch(&spec.name, &present).await?,
+        ImageAction::Check => upkeep::check(images, &store, &spec.name, spec_images).await,
+        ImageAction::Fetch(_) => images.fetch(&spec.name, &spec_images).await?,
         ImageAction::Pull(services) => {
-            present.retain(|service, image| services.contains(service) && image.has_tag());
-            for (service, image) in present {
+            spec_images.retain(|service, image| services.contains(service) && image.has_tag());
+            for (service, image) in spec_images {
                 check_room().await?;
                 let newer = store.pull_newer(&image).await.map_err(|error| error.to_string())?;
                 if let Some(pin) = newer {
@@ -132,7 +133,8 @@ async fn execute(
                 }
             }
 
-            // A new digest may have changed only the images of other architectures.
+            // The pull found nothing new. That happens when a tag's digest changed only because of
+            // another architecture. Check again, so that the reported updates are current.
             if pins.is_empty() {
                 upkeep::check(images, &store, &spec.name, spec.runtime.images()).await;
             }

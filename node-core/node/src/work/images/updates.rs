@@ -21,7 +21,8 @@ use crate::{
     rpc::NodeRpc,
 };
 
-/// Local hours in which an automatic update begins. No change to summer time skips both.
+/// Local hours in which an automatic update may begin. There are two, because the change to
+/// daylight saving time may skip one.
 const NIGHT_HOURS: Range<u32> = 3..5;
 /// Time until the pull of an automatic update is repeated: four attempts in a night.
 const ATTEMPT_INTERVAL: Duration = Duration::from_mins(30);
@@ -29,8 +30,9 @@ const ATTEMPT_INTERVAL: Duration = Duration::from_mins(30);
 /// Adds the missing pins to the agents of this node's user, until the node stops.
 pub(super) async fn pin_images(base: Base, rpc: NodeRpc) {
     let Base { id: me, requests, inputs, .. } = base;
-    // Versions whose host had no pins, as for a single container with a local image. The key is the
-    // agent with the time of its version, and the value is the time at which the host was asked.
+    // Some images cannot be pinned, such as the local image of a single container. We remember
+    // these, so as not to ask their host again in every round. The key is the agent and the time at
+    // which its specification was written; the value is the time at which we last asked.
     let mut without_pins: BTreeMap<(Name, Wall), Wall> = BTreeMap::new();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &inputs);
 
@@ -113,19 +115,19 @@ async fn update(
 
 /// Returns the specification with `pins`; `None` if that changes nothing.
 fn updated_spec(node: &Node, name: &Name, mut pins: ServiceImages) -> Option<AgentSpec> {
-    let present = node.spec(name)?;
+    let current = node.spec(name)?;
 
     // A pull takes minutes, in which a person may have turned updates off or skipped an image.
     if !node.automatic_updates().contains_key(name) {
         return None;
     }
     pins.retain(|service, pin| {
-        pin.hash().is_some_and(|hash| !node.skips_image(present, service, hash))
+        pin.hash().is_some_and(|hash| !node.skips_image(current, service, hash))
     });
 
-    let mut spec = AgentSpec::clone(present);
+    let mut spec = AgentSpec::clone(current);
     spec.runtime.set_pins(&pins);
-    if spec == **present { None } else { Some(spec) }
+    if spec == **current { None } else { Some(spec) }
 }
 
 /// Returns the time zone from the variable `TZ`, or else from the system, or else UTC.

@@ -22,18 +22,18 @@ use tokio::time::Instant;
 use super::{RETRY_INTERVAL, ROUND_INTERVAL, copies::NodeImages};
 use crate::base::{Base, ticks::Ticks};
 
-/// Time for which an image that a person has removed still counts as present.
+/// Interval at which we check that the images still exist, as a person may have removed them.
 const PRESENCE_INTERVAL: Duration = Duration::from_mins(1);
 /// Longest delay after a failed fetch: four requests an hour.
 const MAX_FETCH_DELAY: Duration = Duration::from_mins(15);
 /// Interval of the checks for newer images.
 const CHECK_INTERVAL: Duration = Duration::from_hours(24);
-/// Interval of the removals. It exceeds the longest pull, because freshly pulled images look unused
-/// until a version of the specification names them.
+/// Interval between two searches for unused images. A freshly pulled image looks unused until a
+/// specification names it, so the interval must be longer than any pull.
 const REMOVAL_INTERVAL: Duration = Duration::from_hours(1);
 
 /// Schedule of the next check that the images of an agent are present.
-struct NextLook {
+struct PresenceCheck {
     at: Instant,
     /// Number of fetches that have failed in a row.
     failures: u32,
@@ -41,25 +41,26 @@ struct NextLook {
 
 /// Keeps the watched images in the engine, and reports their presence, until the node stops.
 pub(super) async fn keep_present(base: Base, node: NodeImages) {
-    let mut looks: BTreeMap<Name, NextLook> = BTreeMap::new();
+    let mut next_checks: BTreeMap<Name, PresenceCheck> = BTreeMap::new();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
 
     while ticks.next().await {
         let Ok(mut watched) = base.requests.read(Node::watched_images).await else { return };
 
-        let dropped: Vec<Name> = looks
+        let dropped: Vec<Name> = next_checks
             .keys()
             .filter(|name| watched.iter().all(|each| each.agent != **name))
             .cloned()
             .collect();
         for agent in dropped {
-            looks.remove(&agent);
+            next_checks.remove(&agent);
             node.report(&agent, ImageFinding::Unwatched).await;
         }
 
+        // Handle only the agents whose images are pending, or whose next check is due.
         watched.retain(|each| {
             each.report.presence == ImagePresence::Pending
-                || looks.get(&each.agent).is_none_or(|look| look.at <= Instant::now())
+                || next_checks.get(&each.agent).is_none_or(|next| next.at <= Instant::now())
         });
 
         for WatchedImages { agent, images, report, .. } in watched {
@@ -72,17 +73,17 @@ pub(super) async fn keep_present(base: Base, node: NodeImages) {
             let (presence, failures) = match Box::pin(node.fetch(&agent, &images)).await {
                 Ok(()) => (ImagePresence::Present, 0),
                 Err(reason) => {
-                    let failures = looks.get(&agent).map_or(0, |look| look.failures);
+                    let failures = next_checks.get(&agent).map_or(0, |next| next.failures);
                     (ImagePresence::Missing(Excerpt::new(&reason)), failures.saturating_add(1))
                 }
             };
             node.report(&agent, ImageFinding::Presence(images, presence)).await;
-            looks.insert(agent, NextLook::after(failures));
+            next_checks.insert(agent, PresenceCheck::after(failures));
         }
     }
 }
 
-impl NextLook {
+impl PresenceCheck {
     /// Schedules the next check, with exponential backoff after failed fetches.
     fn after(failures: u32) -> Self {
         let backoff = ROUND_INTERVAL.saturating_mul(2_u32.saturating_pow(failures));
@@ -150,14 +151,14 @@ pub(super) async fn check(
 /// Removes the images that two checks in a row find unused, until the node stops.
 pub(super) async fn remove_unused(base: Base) {
     let mut unused_before = BTreeSet::new();
-    let mut last_look = clock::wall();
+    let mut last_search = clock::wall();
     let mut ticks = Ticks::new(ROUND_INTERVAL, &base.inputs);
 
     while ticks.next().await {
-        if !has_passed(last_look, REMOVAL_INTERVAL) {
+        if !has_passed(last_search, REMOVAL_INTERVAL) {
             continue;
         }
-        last_look = clock::wall();
+        last_search = clock::wall();
 
         let Ok(kept) = base.requests.read(Node::kept_images).await else { return };
         let Ok(store) = base.host.images(None).await else { continue };

@@ -2,10 +2,12 @@
 //!
 //! The runner calls `JobExecution::run` for each attempt on this node. The attempt waits for a CPU,
 //! verifies the submitter's signature, restores the input files, runs the program, and stores the
-//! output. Files that the program wrote and that reach nobody are set aside as leftovers.
+//! output. Files that the program wrote, but that nobody receives, are not deleted at once: they
+//! are set aside as *leftovers*, which a person can still recover.
 //!
 //! Each job has a folder that is named after its id. Even when empty, this folder is the job's
-//! marker: it tells a restarted node that the job had begun (J3).
+//! *marker*: it tells a restarted node that the job had begun, so that the node does not run it a
+//! second time (invariant J3 in `work::jobs`).
 
 use std::{
     array,
@@ -47,9 +49,9 @@ use crate::{base::requests::RequestQueue, blob_transfer::ContentFetchError};
 const BEGIN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Exit code of a shell for a program that it does not find.
 const EXIT_NOT_FOUND: i32 = 127;
-/// Name of the working folder, in the folder of its job.
+/// Subfolder of a job's folder in which the program runs.
 const WORK: &str = "work";
-/// Name of the folder to which the files of the result move.
+/// Subfolder of a job's folder that collects the files that the submitter asked to get back.
 const FETCHED: &str = "fetched";
 
 /// Runs single jobs; cheap to clone.
@@ -60,9 +62,9 @@ pub(crate) struct JobExecution {
     requests: RequestQueue,
     /// Parent of the jobs' folders; holds nothing else.
     folder: PathBuf,
-    /// Number of times that each signed job has started on this node (J5).
+    /// Number of times that each signed job has started on this node, to detect replays.
     starts: StartLog,
-    /// Permits of each class of jobs, one per CPU; see [`Queue::job_class`].
+    /// One semaphore for each class of jobs, with one permit per CPU; see [`Queue::job_class`].
     processors: [Arc<Semaphore>; Queue::JOB_CLASSES],
 }
 
@@ -76,7 +78,7 @@ struct PreparedJob {
     program: JobProgram,
     /// `true` if another node can be tried, should the program be missing on this one.
     has_alternative: bool,
-    /// Lease of a scheduled run (J4); `None` for a job that needs none.
+    /// Keeps a scheduled run from being active on two nodes; `None` for a job that needs no lease.
     lease: Option<RunLease>,
     /// CPU of the job, which is released when the job is dropped.
     _processor: OwnedSemaphorePermit,
@@ -100,7 +102,7 @@ enum ExecutionError {
     /// The program cannot run on this node, but another node may have it.
     #[error(transparent)]
     CannotRun(JobError),
-    /// The task is in a queue of jobs, but is a call.
+    /// The task is in a queue for jobs, but its payload is a call to an agent.
     #[error("the task is no job")]
     NoJob,
     /// The job is forged or altered, or stems from a version that did not sign jobs.
@@ -112,7 +114,7 @@ enum ExecutionError {
     /// The signature of the job permits no further start on this node.
     #[error("it has started on this computer before, or has waited too long: run it again")]
     Replayed,
-    /// The queue of the job states another isolation or other secrets than its specification.
+    /// The job's specification and its queue disagree about the isolation or the secrets.
     #[error("the confinement or the secrets of the job differ from those of its queue")]
     WrongQueue,
     /// The input files of the job could not be fetched.
@@ -166,7 +168,8 @@ impl JobExecution {
         };
         self.jobs.close_spool(id);
 
-        // The end is reported only after the files of the job are gone (J2).
+        // Clean up before returning, so that a job counts as ended only once its files are gone
+        // (invariant J2 in `work::jobs`).
         let has_begun = !matches!(end, AttemptEnd::NotStarted { .. } | AttemptEnd::Unable { .. });
         let written = if is_prepared { undelivered_folders(&end) } else { &[] };
         let leftovers = self.host.leftovers().clone();
@@ -184,7 +187,7 @@ impl JobExecution {
         end
     }
 
-    /// Runs the program of a job until it exits, is stopped, times out, or loses its lease (J4).
+    /// Runs the program of a job until it exits, is stopped, times out, or loses its lease.
     async fn run_prepared(
         &self,
         id: u64,
@@ -217,7 +220,9 @@ impl JobExecution {
 
         if has_expired {
             tracing::warn!(job = id, "job was ended because its lease has expired");
-            return AttemptEnd::Lost { reason: "its computer lost the others".to_owned() };
+            return AttemptEnd::Lost {
+                reason: "its computer lost the connection to the cluster".to_owned(),
+            };
         }
 
         match outcome {
@@ -243,8 +248,8 @@ impl JobExecution {
         drop(spawn_blocking(move || fs::remove_dir(folder)));
     }
 
-    /// Checks that this node runs the programs of the submitter, and that the submitter signed the
-    /// job (J5). Returns the signed terms, and `true` if another node can be tried.
+    /// Checks that the submitter may run programs on this node, and has signed the job (invariant
+    /// J5 in `work::jobs`). Returns the signed terms, and whether another node could run the job.
     async fn authorise(&self, task: &Task) -> Result<(JobTerms, bool), ExecutionError> {
         let queue = task.spec.queue.clone();
         let unable = task.unable.clone();
@@ -256,7 +261,8 @@ impl JobExecution {
                 .into_iter()
                 .partition(|candidate| candidate.node == node.id());
 
-            // The role is checked too, because the queue names only a prefix of the submitter's id.
+            // The queue identifies the submitter only by a prefix of its id, so being a candidate
+            // for the queue is not enough. We also check the role of the full id.
             let is_permitted =
                 !own_candidates.is_empty() && node.role_of(submitter) >= Some(Role::Operator);
             if !is_permitted {
@@ -293,8 +299,9 @@ impl JobExecution {
 
         let work = folder.join(WORK);
         let input = folder.join("input");
-        // `io::Error::other` hides the kind of the error. A full disk then does not fail the job:
-        // the command has not begun, so another node may run it.
+        // `failure_end` treats a full disk as final, on the assumption that the command has run.
+        // Here it has not, and another node may still run it, so we hide the kind of the error with
+        // `io::Error::other`.
         folder::create_private(&work).map_err(io::Error::other)?;
 
         let mut inputs: Vec<(ContentId, &PathBuf)> = Vec::new();
@@ -339,8 +346,9 @@ impl JobExecution {
             seal_secret: sealed::seal,
         };
 
-        // Makes the job's marker durable (J3). Jobs with several attempts may run twice anyway, and
-        // skip the sync, which would slow down a map with thousands of jobs.
+        // Make the job's marker durable, so that not even a power cut lets the job start twice.
+        // Jobs with several attempts may run twice anyway. They skip the sync, which would slow
+        // down a batch of thousands of jobs.
         if task.spec.attempts == 1 {
             let parent = self.folder.clone();
             let sync_result = spawn_blocking(move || folder::sync(&parent)).await;
@@ -357,7 +365,7 @@ impl JobExecution {
         Ok(PreparedJob { submitter, terms, spec, program, has_alternative, lease, _processor })
     }
 
-    /// Executes a job, if its signature permits another start on this node (J5).
+    /// Counts a start of the job and executes it, unless its signature permits no further start.
     async fn execute_counted(
         &self,
         id: u64,
@@ -415,7 +423,7 @@ impl JobExecution {
         let took_ms = start.elapsed().saturating_millis();
         spool.complete();
         let ResultOutput { stdout, stderr, out } = self.store_output(id, &spool, folder).await?;
-        let fetched = self.collect(job.spec.fetch, folder).await?;
+        let fetched = self.store_requested_files(job.spec.fetch, folder).await?;
 
         // Copies the result's files to the submitter, so that they survive the loss of this node.
         if job.submitter != self.jobs.node() {
@@ -439,7 +447,8 @@ impl JobExecution {
     ) -> Result<ResultOutput, ExecutionError> {
         if spool.size() <= JobResult::MAX_INLINE {
             let (stdout, stderr) = spool.separate(Vec::new(), Vec::new()).await?;
-            // Workflows and clients use inline output as it is, without opening its secrets.
+            // Workflows and clients use inline output as it is, and would see the ciphertext of a
+            // secret. Output with a secret is therefore always stored as files.
             if !sealed::has_secret(id, &stdout) {
                 return Ok(ResultOutput {
                     stdout: JobOutput::new(stdout),
@@ -461,7 +470,7 @@ impl JobExecution {
     }
 
     /// Stores the files of the working folder that match `patterns`; `None` if there are none.
-    async fn collect(
+    async fn store_requested_files(
         &self,
         patterns: Vec<String>,
         folder: &Path,
@@ -494,8 +503,9 @@ impl JobExecution {
 
 /// Returns the specification of a job.
 ///
-/// This node has accepted the job by its queue, which the submitter chose. The specification must
-/// therefore state the same isolation and secrets as the queue.
+/// The permission to run the job was checked against its queue, but what runs is its specification.
+/// The submitter chooses both, and could hide an unconfined job in a queue for confined ones. So
+/// both must agree on the isolation and the secrets.
 fn job_of(task: &NewTask) -> Result<&JobSpec, ExecutionError> {
     let spec = task.payload.job().ok_or(ExecutionError::NoJob)?;
     let isolation = Isolation::from_confinement(spec.confinement.as_ref());
@@ -521,17 +531,17 @@ fn restore_error(error: ContentFetchError, target: &Path, has_alternative: bool)
     }
 }
 
-/// Returns the path of a file in the folder `input`, whose entries the submitter chose.
+/// Returns the path of a file in the folder `input`, after checking that it is a regular file.
 ///
-/// The node opens that path with its own rights, and grants it to a confined program. A link would
-/// therefore open any file or folder of the computer.
+/// The submitter controls the contents of that folder, and the node opens the path with its own
+/// rights. A symbolic link could therefore expose any file on this computer to a confined program.
 fn input_file(input: &Path, name: &str) -> io::Result<PathBuf> {
     let path = input.join(name);
     if path.symlink_metadata()?.is_file() {
         return Ok(path);
     }
 
-    Err(io::Error::new(ErrorKind::InvalidInput, format!("its input {name} is no regular file")))
+    Err(io::Error::new(ErrorKind::InvalidInput, format!("its input {name} is not a regular file")))
 }
 
 /// Returns the program of the job `id`, which runs on `node` in the folder `work`.
@@ -627,8 +637,8 @@ fn recover_interrupted(parent: &Path, leftovers: &Leftovers) -> io::Result<BTree
     Ok(jobs)
 }
 
-/// Returns the subfolders of an ended job whose files may reach nobody. The result of a failed job
-/// is not always delivered.
+/// Returns the subfolders whose files should be kept as leftovers. For a failed job that includes
+/// `FETCHED`, because a failed job's files are not always delivered to the submitter.
 fn undelivered_folders(end: &AttemptEnd) -> &'static [&'static str] {
     let has_succeeded = matches!(
         end,
@@ -638,7 +648,7 @@ fn undelivered_folders(end: &AttemptEnd) -> &'static [&'static str] {
 }
 
 /// Sets aside what a job wrote to its subfolders `written`, and deletes its other files. The folder
-/// stays, and marks the job as begun until its end is reported (J3).
+/// itself stays as the job's marker, until the end of the job has been reported.
 fn clear_but_keep_marker(folder: &Path, job: u64, written: &[&str], leftovers: &Leftovers) {
     if let Err(error) = set_aside_and_clear(folder, job, written, leftovers)
         && error.kind() != ErrorKind::NotFound
@@ -683,7 +693,8 @@ fn success_end(result: JobResult, took: Duration) -> AttemptEnd {
     AttemptEnd::Done { value: TaskValue::Job(Box::new(result)), took_us }
 }
 
-/// Returns the end of an attempt without a result. A job that fails on every node is not repeated.
+/// Classifies an attempt that produced no result. An error that would recur on any node becomes
+/// `Failed`, which is final; the other outcomes allow a retry.
 fn failure_end(error: &ExecutionError) -> AttemptEnd {
     let reason = error.to_string();
     match error {
@@ -744,7 +755,8 @@ fn move_matching(from: &Path, patterns: &[String], to: &Path) -> io::Result<bool
 
     fs::create_dir_all(to)?;
     let to = Dir::open_ambient_dir(to, ambient_authority())?;
-    move_below(&from, PathBuf::new(), &patterns, &to)
+    let top_level = PathBuf::new();
+    move_below(&from, top_level, &patterns, &to)
 }
 
 /// Parses a pattern of files to fetch, which has to stay within the working folder.
@@ -760,9 +772,9 @@ fn parse_pattern(pattern: &str) -> io::Result<glob::Pattern> {
 /// Moves the matching entries below the subfolder `start` of `from`; returns `false` if there are
 /// none.
 ///
-/// A process that has outlived its job can replace a subfolder by a link at any moment, so paths
-/// are resolved below the open folders. The walk is by hand, because `glob` also skips names that
-/// are not UTF-8.
+/// A process that has outlived its job could replace a subfolder with a symbolic link at any
+/// moment. All paths therefore go through the `Dir` handles, which refuse to leave their folder. We
+/// walk the tree ourselves, because the walker of `glob` would also skip names that are not UTF-8.
 fn move_below(
     from: &Dir,
     start: PathBuf,

@@ -1,9 +1,10 @@
 //! Reading the output of a job, from any node.
 //!
-//! While a job runs, its output goes to a spool on the job's node, which streams it to readers
-//! through tunnels. Once the job has ended, the output is part of its result, either inline or as
-//! stored files. A reader follows the job from one source to the next. Secrets in the output are
-//! encrypted (see `sealed`), and are masked or decrypted just before they reach the reader.
+//! While a job runs, its output goes to a *spool*, a file on the job's node, which that node
+//! streams to readers through tunnels. Once the job has ended, the output is part of its result,
+//! either inline or as stored files. A reader switches from the spool to the result automatically.
+//! Secrets in the output are encrypted (see `sealed`), and are masked or decrypted just before they
+//! reach the reader.
 
 use std::{collections::BTreeMap, mem, path::PathBuf, sync::Arc, time::Duration};
 
@@ -70,7 +71,7 @@ pub(crate) enum OutputPart {
     Written,
     /// All output until the end of the job.
     Whole,
-    /// The last [`JobSpool::END_LEN`] bytes so far, and some before them.
+    /// The tail of the output so far: at least its last [`JobSpool::END_LEN`] bytes.
     End,
 }
 
@@ -122,8 +123,8 @@ struct OpenedSecret {
 
 /// Pause before the next request to a node that has not begun the job yet.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// Number of last chunks that hold at least [`JobSpool::END_LEN`] bytes. Every chunk except the
-/// last has 16 KiB or more.
+/// Number of chunks to read from the end of stored output, so as to get [`JobSpool::END_LEN`]
+/// bytes. Every chunk except the last has at least 16 KiB.
 const END_CHUNKS: usize = 5;
 /// Buffer of a reader on the same node, in bytes.
 const BUFFER_SIZE: usize = 64 << 10;
@@ -273,7 +274,7 @@ impl Jobs {
         value
     }
 
-    /// Sends a part of the output of a job to `sink`, as it is stored.
+    /// Sends a part of a job's output to `sink`, with its secrets still encrypted.
     async fn read_sealed(
         &self,
         job: u64,
@@ -295,17 +296,18 @@ impl Jobs {
                 (state.tasks().view(job, state.clock()), result)
             });
             let view = view.map_err(|error| ProposeError::Refused(error.into()))?;
-            // A job is assigned under the id of its node.
+            // For a job, the field `agent` holds the id of the assigned node.
             let node = view.agent.and_then(|agent| agent.as_str().parse::<NodeId>().ok());
 
             let wait_result = match (view.state, node) {
                 (TaskPhase::Running, Some(node)) => {
-                    let is_complete = self.read_at(node, job, part, &mut position, sink).await;
+                    let is_complete = self.read_spool(node, job, part, &mut position, sink).await;
                     if is_complete || !should_follow {
                         return Ok(());
                     }
 
-                    // The program begins without a change of the state, so the node is polled.
+                    // The job is assigned, but its program may not have started yet. The cluster
+                    // state does not change when it starts, so we have to poll the node.
                     timeout(RETRY_INTERVAL, changes.changed()).await.unwrap_or(Ok(()))
                 }
                 (TaskPhase::Queued, _) if should_follow => changes.changed().await,
@@ -327,7 +329,7 @@ impl Jobs {
 
     /// Sends the output of a job that runs on `node` to `sink`. Returns `false` if the job has not
     /// begun there, or if the connection was lost.
-    async fn read_at(
+    async fn read_spool(
         &self,
         node: NodeId,
         job: u64,
@@ -348,6 +350,7 @@ impl Jobs {
                 Ok(Some(frame)) => {
                     position.add(&frame);
                     if sink.send(frame).await.is_err() {
+                        // The reader has gone, so there is nothing left to do.
                         return true;
                     }
                 }
@@ -376,6 +379,7 @@ impl Jobs {
         position: &OutputPosition,
         sink: &mpsc::Sender<OutputFrame>,
     ) -> Result<(), JobOutputError> {
+        // What the reader has seen of an attempt on another node is not part of this result.
         let is_same_node = position.node == Some(result.node);
         let (stdout_skip, stderr_skip) =
             if is_same_node { (position.stdout_read, position.stderr_read) } else { (0, 0) };
@@ -454,7 +458,7 @@ fn missing_end_objects(
     store: &ContentStore,
     files: ContentId,
 ) -> Result<Vec<ObjectId>, ContentError> {
-    // The pages of the tree list the chunks, so they have to be fetched first.
+    // The tree's pages are the index that lists its chunks, so they have to be fetched first.
     let mut missing = store.missing_pages(files)?;
     if !missing.is_empty() {
         return Ok(missing);

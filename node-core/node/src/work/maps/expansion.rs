@@ -100,7 +100,8 @@ impl MapCommand {
     /// Returns the job with the zero-based `index`.
     ///
     /// A sent file from outside the current folder arrives in the job's folder under its file name
-    /// only. The argument is shortened to match; otherwise the command would use the original path.
+    /// only: `/music/a.wav` becomes `a.wav`. The argument is shortened to match, because the
+    /// original path may not exist on the computer that runs the job.
     ///
     /// # Errors
     ///
@@ -108,13 +109,14 @@ impl MapCommand {
     pub fn job(&self, index: usize) -> Result<MapJob, JobSetupError> {
         let mut arguments = self.arguments(index);
 
-        let original_values = replacement(&arguments, index);
+        let original_values = job_values(&arguments, index);
         let mut send = Vec::new();
         for template in &self.send {
             send.push(PathBuf::from(os_string(template.apply(&original_values)?)));
         }
 
-        // The origin of an argument is the part of its path that the job's folder replaces.
+        // Shorten the arguments. The folder that is stripped from an argument (`/music` above) is
+        // its *origin*. We remember it, so that results can be written back there.
         let mut origins = Vec::new();
         for (list, argument) in arguments.iter_mut().enumerate() {
             let origin = self.origin(list, Path::new(argument), &send);
@@ -126,7 +128,7 @@ impl MapCommand {
             origins.push(origin);
         }
 
-        let command = self.expand_command(&replacement(&arguments, index), &send)?;
+        let command = self.expand_command(&job_values(&arguments, index), &send)?;
         let fetch = self.expand_fetch(&arguments, index, &origins)?;
         Ok(MapJob { command, send, fetch })
     }
@@ -168,7 +170,7 @@ impl MapCommand {
             .iter()
             .map(|argument| OsString::from(Pattern::escape(&argument.to_string_lossy())))
             .collect();
-        let values = replacement(&escaped, index);
+        let values = job_values(&escaped, index);
 
         let mut patterns = Vec::new();
         for template in &self.fetch {
@@ -184,7 +186,8 @@ impl MapCommand {
     /// Returns the arguments of a job: the last list changes fastest.
     #[must_use]
     pub fn arguments(&self, mut index: usize) -> Vec<OsString> {
-        // The index is read as a number with one digit for each list.
+        // Read the index as a mixed-radix number, with one digit for each list. For the lists
+        // `a b` and `x y z`, the index 4 is 1 * 3 + 1, which gives `b y`.
         let mut arguments = Vec::new();
         for list in self.lists.iter().rev() {
             let length = list.len().max(1);
@@ -196,9 +199,9 @@ impl MapCommand {
         arguments
     }
 
-    /// Returns the local folder from which the file `argument` is sent, and which the job's folder
-    /// therefore replaces in that path. Returns `None` for a file within the current folder, or one
-    /// that is not sent.
+    /// Returns the folder to strip from `argument`, such as `/music` if `/music/a.wav` is sent.
+    /// Returns `None` if the argument stays as it is: its file is within the current folder, or is
+    /// not sent.
     fn origin<'s>(&self, list: usize, argument: &Path, send: &'s [PathBuf]) -> Option<&'s Path> {
         for (template, path) in self.send.iter().zip(send) {
             if is_inside(path) {
@@ -241,14 +244,14 @@ fn parse_templates(texts: &[String], list_count: usize) -> Result<Vec<Template>,
 }
 
 /// Returns the values for the replacement strings of the job at `index`.
-fn replacement(arguments: &[OsString], index: usize) -> JobValues {
+fn job_values(arguments: &[OsString], index: usize) -> JobValues {
     JobValues {
         arguments: arguments.iter().map(|argument| argument.as_encoded_bytes().to_vec()).collect(),
         number: index + 1,
     }
 }
 
-/// Returns a relative path in a form that no program reads as an option.
+/// Puts `./` before a path that is empty or starts with `-`, so that programs read it as a path.
 fn as_operand(path: &Path) -> OsString {
     let is_plain = path.as_os_str().as_encoded_bytes().first().is_some_and(|first| *first != b'-');
     if is_plain { path.into() } else { Path::new(".").join(path).into() }

@@ -1,8 +1,9 @@
 //! Command, inputs and results folder of a recorded map.
 //!
-//! A recorded map runs without a client, so its plan holds everything needed to make the jobs, even
-//! after a restart. The panel supplies a command line and input files, from which each job is
-//! expanded when it is needed. `covey map --detach` supplies jobs that are already prepared.
+//! A map runs one command for each of many inputs. A *recorded* map does so without a connected
+//! client, so its plan holds everything needed to make the jobs, even after a restart. The panel
+//! supplies a command line and input files, from which each job is expanded when it is needed.
+//! `covey map --detach` supplies jobs that are already prepared.
 
 use std::{
     ffi::OsString,
@@ -23,8 +24,10 @@ use super::{
 
 /// Characters with a meaning for a shell, besides quotes and spaces.
 const SHELL_CHARACTERS: &str = "|&;<>()$`*?[~\n";
+/// Number of argument lists that a plan's command line can refer to: only the input files.
+const LIST_COUNT: usize = 1;
 
-/// Work of a map.
+/// Description of the jobs that a map has to run.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct MapPlan {
     pub(crate) name: Option<Name>,
@@ -86,6 +89,7 @@ impl MapPlan {
             name: self.name.clone(),
             size: self.size(),
             max_open: self.prepared.as_ref().and_then(|prepared| prepared.max_open),
+            // On the command line, repeating a named map skips the jobs that have succeeded before.
             // In the panel, a name is only a label.
             reuses_jobs: self.prepared.is_some(),
         }
@@ -107,7 +111,7 @@ impl MapPlan {
 
     /// Returns the first `count` command lines as a person would write them.
     pub(crate) fn preview(&self, count: usize) -> Result<Vec<String>, JobSetupError> {
-        let template = Template::parse(&self.line, 1)?;
+        let template = Template::parse(&self.line, LIST_COUNT)?;
 
         let mut lines = Vec::new();
         for index in 0..count.min(self.inputs.len()) {
@@ -141,7 +145,7 @@ impl MapPlan {
             return Ok(MapJob { command: words, send: self.files.clone(), fetch: Vec::new() });
         }
 
-        if Template::parse(&self.line, 1)?.is_literal() {
+        if Template::parse(&self.line, LIST_COUNT)?.is_literal() {
             return Err(JobSetupError("write {} where the name of the file belongs".to_owned()));
         }
         if needs_shell(&self.line) {
@@ -149,12 +153,15 @@ impl MapPlan {
         }
 
         // Each job is sent its input, as with `--send {}`.
-        let mut command = MapCommand::parse(&words, &["{}".to_owned()], &[])?;
+        let send = ["{}".to_owned()];
+        let fetch: [String; 0] = [];
+        let mut command = MapCommand::parse(&words, &send, &fetch)?;
         if !command.lists.is_empty() {
             return Err(JobSetupError("the files replace ':::' and its arguments".to_owned()));
         }
 
-        // The arguments before `index` stay empty, since only their number matters.
+        // `MapCommand::job` takes both the argument and the job number `{#}` from `index`. It never
+        // reads the earlier arguments, so we pad with empty ones instead of copying all inputs.
         let mut arguments = vec![OsString::new(); index];
         arguments.extend(self.inputs.get(index).map(OsString::from));
         command.lists.push(arguments);
@@ -167,7 +174,8 @@ impl MapPlan {
 
 /// Splits a command line into words. A line that needs a shell becomes the script of `sh -c`.
 ///
-/// Other lines run without a shell, so that a computer without the program passes the job on.
+/// Other lines run without a shell. A node can then tell that it lacks the program, and pass the
+/// job on to another node; with a shell in between, the job would simply fail.
 fn words(line: &str) -> Result<Vec<OsString>, JobSetupError> {
     if needs_shell(line) {
         return Ok(vec!["sh".into(), "-c".into(), line.into()]);

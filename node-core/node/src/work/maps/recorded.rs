@@ -1,8 +1,9 @@
-//! Owner of a map that runs without a client.
+//! Drives a map (one job for each input) that runs without a connected client.
 //!
-//! The runner of the map asks for jobs by their index, which is the position of their input. This
-//! owner makes each job from the plan, and delivers its files to the results folder. It saves the
-//! outcomes in the map's record, from which the map continues after a restart.
+//! The map's runner submits jobs to the cluster, and relies on an *owner* to create them. This
+//! module is that owner. The runner asks for jobs by index, the position of their input. The owner
+//! makes each job from the plan, and delivers its files to the results folder. It saves the
+//! outcomes in the map's record on disk, from which the map continues after a restart.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -29,8 +30,8 @@ use super::{
 
 /// Pattern of the files that a job returns to the results folder.
 const ALL_RESULTS: &str = "*";
-/// Time after which new outcomes are saved, since a record may take megabytes. After a restart, the
-/// runner finds the unsaved outcomes in the cluster state.
+/// Delay before new outcomes are saved. A record may take megabytes, so we save in batches. After a
+/// crash, the runner finds the unsaved outcomes in the cluster state.
 const SAVE_DELAY: Duration = Duration::from_secs(2);
 
 /// State of the owner while its map is open.
@@ -42,13 +43,13 @@ struct RecordedMap {
     downloads: Downloads,
     /// Indexes without an outcome.
     unfinished: BTreeSet<usize>,
-    /// Indexes that the runner waits for.
+    /// Indexes whose jobs the runner has asked for, and that we still have to create.
     wanted: VecDeque<usize>,
-    /// Indexes whose jobs the runner has got, and that have not ended.
+    /// Indexes whose jobs were handed to the runner, and have not ended.
     supplied: BTreeSet<usize>,
     is_cancelled: bool,
     retries: UploadRetries,
-    /// Time before which no files are stored.
+    /// Earliest time to create the next job; in the future after the content store was full.
     retry_at: Instant,
     /// Time at which the record is saved; `None` without changes.
     save_at: Option<Instant>,
@@ -107,10 +108,15 @@ impl RecordedMap {
             }
         }
 
-        // Without a cancellation, the runner ends early only because the node stops.
+        // Inputs may still be unfinished for two reasons. If the map was cancelled, they are marked
+        // as such. Otherwise the node is stopping, and they stay open for its next start.
         if self.is_cancelled {
             for index in self.unfinished.clone() {
-                self.enter(index, MapItemView::without_job(String::new(), TaskPhase::Cancelled));
+                let no_label = String::new();
+                self.record_outcome(
+                    index,
+                    MapItemView::without_job(no_label, TaskPhase::Cancelled),
+                );
             }
         }
 
@@ -124,7 +130,7 @@ impl RecordedMap {
             MapEvent::Ended(jobs) => {
                 for job in jobs {
                     let outcome = self.finish(&job).await;
-                    self.enter(job.index, outcome);
+                    self.record_outcome(job.index, outcome);
                 }
             }
             MapEvent::Refused { indexes, error } => {
@@ -137,8 +143,11 @@ impl RecordedMap {
         }
     }
 
-    /// Ensures that a runner finds `jobs` after a restart. It searches from `first_job` on, but the
-    /// numbers of jobs can fall back, for example in another cluster.
+    /// Lowers the record's `first_job` to include `jobs`.
+    ///
+    /// After a restart, the runner ignores jobs with numbers below `first_job`. Numbers normally
+    /// only grow, but they can go back, for example when this node joins another cluster. The
+    /// runner would then miss these jobs, and submit them a second time.
     async fn lower_first_job(&self, jobs: &[u64]) {
         let Some(&lowest_job) = jobs.iter().min() else { return };
         let is_lowered = self.maps.update(self.id, |record| {
@@ -153,7 +162,7 @@ impl RecordedMap {
     }
 
     /// Records the outcome of an input.
-    fn enter(&mut self, index: usize, outcome: MapItemView) {
+    fn record_outcome(&mut self, index: usize, outcome: MapItemView) {
         if outcome.state != TaskPhase::Done && self.plan.stops_at_failure() {
             self.is_cancelled = true;
             self.maps.signal_cancellation(self.id);
@@ -172,8 +181,10 @@ impl RecordedMap {
     }
 
     fn fail(&mut self, index: usize, reason: String) {
-        let failure = MapItemView::without_job(String::new(), TaskPhase::Failed);
-        self.enter(index, MapItemView { note: Some(reason), ..failure });
+        // Outcomes are stored without a label; `view` takes it from the plan.
+        let no_label = String::new();
+        let failure = MapItemView::without_job(no_label, TaskPhase::Failed);
+        self.record_outcome(index, MapItemView { note: Some(reason), ..failure });
     }
 
     /// Passes the next wanted job to the runner, unless its files have to wait for space.
@@ -191,11 +202,13 @@ impl RecordedMap {
 
         match result {
             Ok(task) => {
+                // The store has room again, so the next job starts with fresh retries.
                 self.retries = UploadRetries::default();
                 self.supplied.insert(index);
                 self.supply.send(index, Some(task));
             }
             Err(InputError::Full(reason) | InputError::Unusable(reason)) => {
+                // `None` tells the runner to skip this index.
                 self.supply.send(index, None);
                 self.fail(index, reason);
             }
@@ -209,7 +222,8 @@ impl RecordedMap {
             None => self.store_input(index).await?,
         };
 
-        // A single job never begins twice, since its command may have had its effect.
+        // A single command may have side effects, so it gets only one attempt. Level 0 is the class
+        // of ordinary jobs, which were not submitted by another job.
         let (class, attempts) = if self.plan.is_single_job() {
             (JobClass::Level(0), 1)
         } else {
@@ -258,9 +272,9 @@ impl RecordedMap {
             return outcome;
         }
 
-        let must_leave_files = self.plan.prepared.is_some() && !job.view.spec.fetch.is_empty();
+        let expects_files = self.plan.prepared.is_some() && !job.view.spec.fetch.is_empty();
         let delivery = match &job.view.result {
-            Some(result) if must_leave_files && result.fetched.is_none() => {
+            Some(result) if expects_files && result.fetched.is_none() => {
                 Err(io::Error::other("no file matches `--fetch`"))
             }
             Some(result) => self.deliver(job.index, job.view.job, result).await,

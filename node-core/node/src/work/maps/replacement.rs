@@ -5,11 +5,15 @@
 
 use super::JobSetupError;
 
+/// Argument of a job, as raw bytes.
+type Argument = Vec<u8>;
+
 /// Values for the replacement strings of one job: one argument from each list, and the job's
 /// number.
 #[derive(Clone, Debug)]
 pub(super) struct JobValues {
-    pub(super) arguments: Vec<Vec<u8>>,
+    pub(super) arguments: Vec<Argument>,
+    /// Value of `{#}`: the position of the job in its map, counted from 1.
     pub(super) number: usize,
 }
 
@@ -37,7 +41,8 @@ pub(super) struct Placeholder {
     /// Zero-based index of the argument list.
     pub(super) list: usize,
     pub(super) form: PathForm,
-    /// `true` for a file name at the start of a word of a command, where `-` would begin an option.
+    /// `true` if the value is a file name that begins a word of the command. A leading `-` would
+    /// then be read as an option, so it is written as `./-`.
     pub(super) begins_word: bool,
 }
 
@@ -99,8 +104,8 @@ impl Template {
         self.0.iter().all(|part| matches!(part, TemplatePart::Text(_)))
     }
 
-    /// Returns the index of the list whose argument supplies the folder of this path, as in
-    /// `{.}.mp3`; `None` if the path does not begin with an argument's folder.
+    /// If this path begins with an argument's folder, returns the index of that argument's list.
+    /// For example, `{2.}.mp3` gives `Some(1)`, while `{/}` and `out/{}` give `None`.
     pub(super) fn folder_list(&self) -> Option<usize> {
         let Some(TemplatePart::Value(Placeholder { list, form, .. })) = self.0.first() else {
             return None;
@@ -128,7 +133,7 @@ impl Template {
                     let value = String::from_utf8_lossy(&raw_value);
                     if value.parse::<i64>().is_err() {
                         let text =
-                            format!("{value:?} is no integer, and the shell computes with it");
+                            format!("{value:?} is not an integer, and the shell computes with it");
                         return Err(JobSetupError(text));
                     }
                     bytes.extend(value.bytes());
@@ -162,6 +167,7 @@ impl TemplatePart {
                 )));
             }
             "" => 1,
+            // A number that overflows becomes 0, which the range check below rejects.
             digits => digits.parse().unwrap_or(0),
         };
         if !(1..=list_count).contains(&number) {
@@ -173,7 +179,8 @@ impl TemplatePart {
 }
 
 impl Placeholder {
-    /// Makes a file name such as `-r` appear as `./-r`. Whole arguments may be meant as options.
+    /// Makes a file name such as `-r` expand to `./-r`. This applies only to `{/}` and `{/.}`,
+    /// because a whole argument may be meant as an option.
     pub(super) fn guard_against_options(&mut self) {
         self.begins_word = matches!(self.form, PathForm::Name | PathForm::Stem);
     }

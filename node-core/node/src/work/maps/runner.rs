@@ -1,8 +1,9 @@
-//! Runner of one map: requests jobs from the owner of the map, submits them, and reports their
-//! ends.
+//! Runner of one map, a batch with one job for each input.
 //!
-//! The owner is either a connected `covey map`, or this node itself (`recorded`). Runner and owner
-//! refer to a job by its index in the map, while the cluster gives each submitted job a number.
+//! The runner requests jobs from the map's *owner*, submits them to the cluster, and reports back
+//! when they end. The owner is either a connected `covey map`, or this node itself (`recorded`).
+//! Both refer to a job by its *index* in the map, while the cluster gives each submitted job a
+//! *number*.
 //!
 //! The runner requests a job only when there is room for it. The files of a map therefore need not
 //! fit into the content store at once, and memory does not grow with the number of inputs.
@@ -30,12 +31,13 @@ use super::{MapItemView, Maps};
 /// Default limit on the open jobs of a map. It is a tenth of the cluster's limit, and more than the
 /// CPUs of a hundred computers.
 const DEFAULT_MAX_OPEN: u16 = 2_000;
-/// Minimum interval between two rounds that changed tasks trigger. Tasks may change thousands of
-/// times a second.
+/// Time that the runner waits after starting a round before it reacts to changed tasks again. Tasks
+/// may change thousands of times a second.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 /// Pause after a failed proposal.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
-/// Size in bytes at which a submission is closed, so that its last job still fits into a log entry.
+/// Size in bytes after which no more jobs are added to a submission. The job that crosses this
+/// limit must still fit into the Raft log entry.
 const SUBMISSION_SIZE: usize = 24 << 10;
 /// Size in bytes that a job adds to a submission besides [`NewTask::size`].
 const JOB_OVERHEAD: usize = 128;
@@ -50,7 +52,7 @@ pub(crate) struct MapOptions {
     pub(crate) size: usize,
     /// Maximum number of jobs that are requested, queued or running.
     pub(crate) max_open: Option<u16>,
-    /// `true` if an equal job that has succeeded under `name` takes the place of a new job.
+    /// `true` to skip a job if an identical one has already succeeded in a map with this `name`.
     pub(crate) reuses_jobs: bool,
 }
 
@@ -82,17 +84,26 @@ pub(crate) struct EndedJob {
     pub(super) outcome: MapItemView,
 }
 
+/// Index of a requested job, with the job itself, or `None` if the owner skips that index.
+type SuppliedJob = (usize, Option<NewTask>);
+
 /// Sender of the jobs that a runner has requested. Dropping it cancels the map.
 #[derive(Debug)]
-pub(crate) struct JobSupply(mpsc::Sender<(usize, Option<NewTask>)>);
+pub(crate) struct JobSupply(mpsc::Sender<SuppliedJob>);
 
-/// Runner of a map of this node. Each unfinished index is in exactly one of its collections.
+/// Runner of a map of this node.
+///
+/// Each unfinished index is in exactly one of the collections below. Normally it moves from
+/// `unrequested` through `requested` and `ready` to `open`. When we do not know whether the cluster
+/// has its job, it is `unconfirmed`; a lookup then moves it to `open`, or to `missing`, from where
+/// it is requested again.
 #[derive(Debug)]
 pub(crate) struct MapRunner {
     maps: Maps,
     id: u64,
     options: MapOptions,
-    supply: mpsc::Receiver<(usize, Option<NewTask>)>,
+    /// Jobs from the owner. The capacity of this channel is also the limit on active jobs.
+    supply: mpsc::Receiver<SuppliedJob>,
     events: mpsc::Sender<MapEvent>,
     cancellation: watch::Receiver<bool>,
     is_cancelled: bool,
@@ -117,7 +128,8 @@ pub(crate) struct MapRunner {
 impl JobSupply {
     /// Passes a requested job to the runner; `None` skips its index.
     pub(crate) fn send(&self, index: usize, job: Option<NewTask>) {
-        // The queue holds all requested jobs, so this fails only for other jobs, or after the end.
+        // The channel has room for every requested job. Sending can fail only if the owner sends
+        // jobs that were not requested, or if the runner has ended.
         let _ = self.0.try_send((index, job));
     }
 }
@@ -125,7 +137,8 @@ impl JobSupply {
 impl EndedJob {
     fn read(state: &ClusterState, index: usize, job: u64) -> Option<Self> {
         let view = state.tasks().job(job, state.clock())?;
-        let outcome = MapItemView::of_job(String::new(), job, state.tasks().get(job)?);
+        let no_label = String::new();
+        let outcome = MapItemView::of_job(no_label, job, state.tasks().get(job)?);
         Some(Self { index, view, outcome })
     }
 }
@@ -161,8 +174,9 @@ impl MapRunner {
         (runner, JobSupply(job_sender), event_receiver)
     }
 
-    /// Restricts the runner to `indexes`. It adopts their jobs from the number `first_job` on,
-    /// instead of submitting them again.
+    /// Makes the runner continue a map in which only `indexes` are unfinished. If the cluster
+    /// already has a job for one of them, numbered `first_job` or higher, the runner adopts that
+    /// job instead of submitting it again.
     pub(super) fn continuing(self, indexes: BTreeSet<usize>, first_job: u64) -> Self {
         Self { unrequested: Range::default(), unconfirmed: indexes, first_job, ..self }
     }
@@ -175,6 +189,7 @@ impl MapRunner {
             let group = self.maps.consensus.group();
             let task_changes = group.as_ref().map(|group| group.follow(StatePart::Tasks));
             let next_check = Instant::now() + CHECK_INTERVAL;
+            // End the pause after a failed proposal, if its time is up.
             self.retry_at.take_if(|at| *at <= Instant::now());
 
             match group {
@@ -215,7 +230,8 @@ impl MapRunner {
             self.accept(index, job);
         }
 
-        // The cancellation goes first, so that the owner does not take its effects for failures.
+        // Report a cancellation before the ended jobs. Otherwise the owner would mistake the
+        // cancelled jobs for failures.
         let ended_jobs = self.take_ended_jobs(group);
         self.check_cancellation().await;
         self.report_ends(ended_jobs).await;
@@ -225,6 +241,7 @@ impl MapRunner {
         {
             tracing::debug!(%error, map = self.id, "jobs of a map are delayed");
             self.retry_at = Some(Instant::now() + RETRY_INTERVAL);
+            // A full queue and an unknown outcome are retried without telling the owner.
             if error != ProposeError::Unknown && !is_queue_full(&error) {
                 self.report(MapEvent::Delayed(error)).await;
             }
@@ -329,10 +346,12 @@ impl MapRunner {
 
         if self.is_cancelled {
             let jobs: Vec<u64> = self.open.values().copied().collect();
-            // The latest jobs go first, or they would begin in the slots of the running jobs.
+            // Withdraw the newest jobs first. If the running ones went first, the queued ones would
+            // start in the freed slots before we get to them.
             for batch in jobs.rchunks(Tasks::MAX_SUBMISSION) {
                 let withdraw = TaskCommand::Withdraw { tasks: batch.to_vec(), session: None };
-                group.propose(withdraw, None, PROPOSE_TIMEOUT).await?;
+                let idempotency_key = None;
+                group.propose(withdraw, idempotency_key, PROPOSE_TIMEOUT).await?;
             }
             return Ok(());
         }
@@ -345,14 +364,15 @@ impl MapRunner {
         Ok(())
     }
 
-    /// Looks up the jobs of the unconfirmed indexes, in a state that has all earlier submissions.
+    /// Finds out which of the unconfirmed indexes have a job in the cluster.
     async fn confirm(&mut self, group: &RaftGroup) -> Result<(), ProposeError> {
-        // The empty read brings the local state up to date. An overlay, the state in which the
-        // survivor of two nodes goes on alone, needs no such read.
+        // The empty read brings the local state up to date, so that it shows all our earlier
+        // submissions. That is unnecessary with an overlay: the local copy of the state in which
+        // one of two nodes continues while the other is down.
         if !group.has_overlay()
             && let Err(error) = group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await
         {
-            // A map can be cancelled without a majority.
+            // Cancelling must work even without a majority, so it makes do with the local state.
             let can_use_local_state = self.is_cancelled && !group.is_replaying();
             if !can_use_local_state {
                 return Err(error);
@@ -426,7 +446,9 @@ impl MapRunner {
             tasks.push(task);
         }
 
-        let jobs = match group.propose(TaskCommand::Submit(tasks), None, PROPOSE_TIMEOUT).await {
+        let idempotency_key = None;
+        let proposal = group.propose(TaskCommand::Submit(tasks), idempotency_key, PROPOSE_TIMEOUT);
+        let jobs = match proposal.await {
             Ok(ApplyResponse::Tasks(response)) => response.ids(),
             Err(error) if is_permanent(&error) => {
                 self.report(MapEvent::Refused { indexes, error }).await;
@@ -439,7 +461,8 @@ impl MapRunner {
             }
         };
 
-        // The numbers of jobs fall back after the end of an overlay, and in another cluster.
+        // Job numbers can go back, when an overlay ends or this node joins another cluster. Lower
+        // `first_job` in that case, or `confirm` would overlook these jobs.
         self.first_job = jobs.iter().copied().fold(self.first_job, u64::min);
         self.open.extend(indexes.into_iter().zip(jobs.iter().copied()));
         self.report(MapEvent::Submitted(jobs.clone())).await;

@@ -32,7 +32,8 @@ pub(super) fn screen(staging_folder: &Path, patterns: &[FetchPattern]) -> io::Re
     let patterns = patterns.iter().filter_map(|fetch| Pattern::new(&fetch.pattern).ok()).collect();
 
     let mut screening = Screening { staged, patterns, refused: RefusedFiles::new() };
-    screening.check_folder(Path::new(""))?;
+    let top_level = Path::new("");
+    screening.check_folder(top_level)?;
 
     let refused = screening
         .refused
@@ -58,7 +59,7 @@ impl Screening {
                 self.refused.insert(path, "it was not requested");
             } else if metadata.is_symlink() && !self.is_link_to_result(&path) {
                 self.refused.insert(path, "it is a link that leads out of the results");
-            } else if metadata.is_file() && grants_rights(&metadata) {
+            } else if metadata.is_file() && is_setuid_or_setgid(&metadata) {
                 self.refused.insert(path, "it would run with the rights of its owner");
             } else {
                 has_accepted = true;
@@ -75,8 +76,8 @@ impl Screening {
             .any(|ancestor| matches_fetch(&self.patterns, ancestor))
     }
 
-    /// Returns `true` for a link to a requested file of the job. Any other link could name a file
-    /// that the receiver has already, and a later job would be sent that file.
+    /// Whether `link` points to a requested file of the same job. Any other link could point to a
+    /// private file on this computer, which would leak if the link were later sent to another job.
     fn is_link_to_result(&self, link: &Path) -> bool {
         let Ok(target) = self.staged.read_link_contents(link) else { return false };
 
@@ -89,7 +90,8 @@ impl Screening {
                     resolved.push(name);
                     has_descended = true;
                 }
-                // After a name, which may be a link, `..` can lead anywhere.
+                // `..` is allowed only at the start. In `a/..`, `a` may itself be a link, so the
+                // path could lead anywhere.
                 Component::ParentDir if !has_descended => {
                     let has_parent = resolved.pop();
                     if !has_parent {
@@ -106,11 +108,11 @@ impl Screening {
 
 /// Returns `true` for a file with the set-user-ID or set-group-ID bit.
 #[cfg(unix)]
-fn grants_rights(file: &cap_std::fs::Metadata) -> bool {
+fn is_setuid_or_setgid(file: &cap_std::fs::Metadata) -> bool {
     cap_std::fs::MetadataExt::mode(file) & 0o6000 != 0
 }
 
 #[cfg(not(unix))]
-fn grants_rights(_: &cap_std::fs::Metadata) -> bool {
+fn is_setuid_or_setgid(_: &cap_std::fs::Metadata) -> bool {
     false
 }

@@ -6,7 +6,8 @@
 //! An argument is never pasted into a script. It is assigned to a variable at the start of the
 //! script, where the quoting rules are known, and each replacement string becomes a reference to
 //! that variable. If [`ScriptScanner`] misjudges a script, the shell may split an argument into
-//! words, but never executes it.
+//! words, but never executes it. For example, `wc -c < {}` with the argument `a b.txt` becomes
+//! `covey_1='a b.txt'; wc -c < "${covey_1}"`.
 
 use super::{
     JobSetupError,
@@ -111,7 +112,8 @@ pub(super) fn check_nested_code(line: &str) -> Result<(), JobSetupError> {
         let Some(code_index) = find_code(&words, index + 1, letters) else { continue };
         let Some(code) = words.get(code_index) else { continue };
 
-        if pastes_argument(&Template::parse(code, 1)?) {
+        let list_count = 1;
+        if pastes_argument(&Template::parse(code, list_count)?) {
             return Err(JobSetupError(format!(
                 "{{}} in the code of {word} would run the name of each file as code: put it after \
                  the code, and read it there as an argument"
@@ -147,11 +149,11 @@ fn script_has_windows_shell(script: &str) -> bool {
     })
 }
 
-/// Returns `true` if a command starts a shell of Windows that parses all its arguments as code,
-/// also through another program, as in `timeout 9 cmd /c`.
+/// Whether a command starts a Windows shell that would parse all its arguments as code. The shell
+/// may also be started through another program, as in `timeout 9 cmd /c`.
 ///
-/// A word after the first may be plain text, as in `grep powershell {}`, so it counts only if code
-/// follows.
+/// Unless it is the first word, a shell's name may be just an argument, as in `grep powershell {}`.
+/// In that position it counts only if something that looks like code follows.
 fn has_windows_shell(words: &[String]) -> bool {
     let words: Vec<String> = words.iter().map(|word| word.to_lowercase()).collect();
 
@@ -167,6 +169,7 @@ fn has_windows_shell(words: &[String]) -> bool {
                 .take_while(|word| word.starts_with('/'))
                 .flat_map(|word| word.split(['/', ' ']))
                 .any(|option| matches!(option, "c" | "k" | "r")),
+            // Without `-command` or `-file`, `powershell` expects code, and `pwsh` expects a file.
             "powershell" => powershell_takes_code(arguments).unwrap_or(index == 0 || has_text),
             "pwsh" => powershell_takes_code(arguments).unwrap_or(false),
             _ => false,
@@ -222,8 +225,10 @@ fn code_options(word: &str) -> Option<&'static str> {
     Some(letters)
 }
 
-/// Returns the index of the word with an interpreter's code, which is the first word after the
-/// options that start at index `first`. Returns `None` unless an option has one of the `letters`.
+/// Finds the word that holds an interpreter's inline code, such as `CODE` in `sh -e -c CODE`.
+///
+/// The interpreter's options start at index `first`, and the code is the first word after them.
+/// Returns `None` if none of the options announces code with one of the `letters`.
 fn find_code(words: &[String], first: usize, letters: &str) -> Option<usize> {
     let mut rest = words.iter().enumerate().skip(first);
     let mut has_code = false;
@@ -263,8 +268,10 @@ fn move_arguments_to_variables(script: &Template) -> Result<Template, JobSetupEr
             continue;
         };
 
-        // The reference needs double quotes, so that the shell does not split the argument.
+        // The reference that we insert is part of a word, so a `#` right after it is no comment.
         scanner.is_in_word = true;
+
+        // The reference needs double quotes, so that the shell does not split the argument.
         let quote = match scanner.open.last() {
             Some(ScriptContext::SingleQuotes | ScriptContext::HereDocument) => {
                 return Err(JobSetupError(
@@ -333,6 +340,7 @@ impl ScriptScanner {
             Arithmetic, Backquotes, Comment, DoubleQuotes, HereDocument, Parentheses, SingleQuotes,
         };
 
+        // Each arm yields the length of the token, and the contexts that the token opens.
         let (length, new_contexts): (usize, &[ScriptContext]) = match (self.open.last(), rest) {
             (Some(SingleQuotes), [b'\'', ..])
             | (Some(DoubleQuotes), [b'"', ..])

@@ -18,10 +18,11 @@ use croner::{
 /// Delay after which a run counts as missed. Restarting a node, replacing a steward and electing a
 /// leader all take less time.
 const MISSED_AFTER: Duration = Duration::from_mins(2);
-/// Maximum time by which a schedule's latest decided time may be ahead of the clock without a
-/// realignment.
+/// How far a schedule's latest decided time may lie in the future before we blame a wrong clock and
+/// set it back.
 ///
-/// Stewards whose clocks differ by less therefore repeat no planned time.
+/// Setting it back can repeat a run. That must not happen merely because the previous steward's
+/// clock was a few seconds ahead of ours.
 const MAX_LEAD: Duration = Duration::from_secs(30);
 /// Maximum number of missed runs that are counted. A schedule that runs every second has 86,400
 /// runs a day.
@@ -29,9 +30,9 @@ const MAX_MISSED_COUNT: usize = 1_000;
 
 /// Planned times of a cron line in a time zone.
 ///
-/// As in Vixie cron, a run at a time of day that the change to summer time skips starts right after
-/// the change, and a run at a time of day that occurs twice starts once. Lines with `*` or `/` in
-/// the time of day follow the clock in both cases.
+/// Daylight saving time is handled as in Vixie cron. If the clocks skip 02:30, a run planned for
+/// 02:30 starts right after the change. If 02:30 occurs twice, the run starts only once. Lines with
+/// `*` or `/` in the time of day get no such treatment, and simply follow the clock.
 #[derive(Debug)]
 pub(crate) struct Calendar {
     cron: Cron,
@@ -94,13 +95,16 @@ impl Calendar {
     /// [`CalendarError::Never`].
     pub(crate) fn next(&self, time: Wall) -> Result<Wall, CalendarError> {
         let local_time = self.to_local(time).ok_or(CalendarError::Never)?;
-        let next =
-            self.cron.find_next_occurrence(&local_time, false).map_err(|_| CalendarError::Never)?;
+        let inclusive = false;
+        let next = self
+            .cron
+            .find_next_occurrence(&local_time, inclusive)
+            .map_err(|_| CalendarError::Never)?;
         to_wall(&next).ok_or(CalendarError::Never)
     }
 
-    /// Returns the next step at `now`, after the planned time `last` was decided. Several missed
-    /// runs lead to one run at most.
+    /// Returns what a schedule has to do at `now`, given its latest decided time `last`. However
+    /// many runs were missed since then, at most one is made up for.
     ///
     /// # Errors
     ///
@@ -111,7 +115,8 @@ impl Calendar {
         last: Wall,
         now: Wall,
     ) -> Result<Due, CalendarError> {
-        let latest = match self.previous(now, true) {
+        let including_now = true;
+        let latest = match self.previous(now, including_now) {
             Some(planned) if planned > last => planned,
             // Every planned time up to now is decided.
             _ => return self.next(now.max(last)).map(Due::Later),
@@ -123,7 +128,8 @@ impl Calendar {
         }
 
         // Only the latest time gets a run, so any earlier ones are recorded as missed first.
-        if let Some(planned) = self.previous(latest, false)
+        let including_latest = false;
+        if let Some(planned) = self.previous(latest, including_latest)
             && planned > last
         {
             return Ok(Due::Missed { planned, count: self.count_planned(last, planned) });
@@ -155,6 +161,7 @@ impl Calendar {
             .filter(|time| last < *time && *time <= now && self.is_planned(*time))
             .max()?;
 
+        // A clock that has jumped forward shows in the next planned time being long overdue.
         let next = self.next(last).ok()?;
         let is_overdue = now.since(next) > MISSED_AFTER;
         if is_overdue { Some(latest_run) } else { None }
@@ -162,7 +169,8 @@ impl Calendar {
 
     /// Returns `true` if `time` matches the cron line.
     fn is_planned(&self, time: Wall) -> bool {
-        self.previous(time, true) == Some(time)
+        let inclusive = true;
+        self.previous(time, inclusive) == Some(time)
     }
 
     /// Returns the latest planned time before `time`, or `time` itself if `inclusive`.

@@ -1,4 +1,4 @@
-//! Background task of the steward of schedules.
+//! Background task that starts scheduled runs when they are due.
 //!
 //! Every node runs this task, but only the steward acts: the one live member that is selected to
 //! start scheduled runs. In each round it corrects schedules that a wrong clock has moved, proposes
@@ -30,7 +30,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Next step of one schedule.
 struct ScheduleStep {
     name: Name,
-    /// Latest planned time of the schedule that is already decided.
+    /// Latest planned time that is already recorded as run or missed. The proposal names it, so
+    /// that the log accepts each step only once even if two stewards propose it.
     after: Wall,
     due: Due,
 }
@@ -38,17 +39,18 @@ struct ScheduleStep {
 /// Starts the steward of schedules.
 pub(crate) fn start(base: &Base, monitor: Monitor, rpc: NodeRpc) {
     base.supervise("schedule steward", move |base| {
-        follow(base.stewardship(StatePart::Schedules), monitor.clone(), rpc.clone())
+        run_steward(base.stewardship(StatePart::Schedules), monitor.clone(), rpc.clone())
     });
 }
 
 /// Runs a round whenever one is due or the schedules change, until the node stops.
-async fn follow(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
+async fn run_steward(mut stewardship: Stewardship, monitor: Monitor, rpc: NodeRpc) {
     let mut last_change_count = None;
     let mut next_round_at = Instant::now();
 
     loop {
-        // The count is `None` on other nodes, so becoming the steward also counts as a change.
+        // The count grows with every change to the schedules. We use `None` while this node is not
+        // the steward, so that becoming the steward also looks like a change and starts a round.
         let change_count = match stewardship.read_local(|state| state.schedules().changes()) {
             Some(count) if stewardship.is_steward(Schedules::STEWARD_KEY) => Some(count),
             _ => None,
@@ -148,21 +150,24 @@ fn next_steps(state: &ClusterState, now: Wall) -> Vec<ScheduleStep> {
     steps
 }
 
-/// Proposes the decision on a planned time. With a single voter, does nothing if another member
-/// may be starting runs on its own.
+/// Proposes to record a planned time as run or missed.
+///
+/// In a cluster with a single Raft voter, a member that has lost contact with the voter starts runs
+/// on its own. While that may be the case we propose nothing, or the same run could start twice.
 async fn propose(stewardship: &Stewardship, name: Name, command: ScheduleCommand) {
     let Some(group) = stewardship.group() else { return };
     let plan = group.read_tasks(|state| Some(state.schedules().get(&name)?.plan.clone()));
     let Some(plan) = plan else { return };
 
+    let idempotency_key = None;
     if group.may_start_runs(|node| plan.runs_alone_on(node)).await
-        && let Err(error) = stewardship.propose(command, None).await
+        && let Err(error) = stewardship.propose(command, idempotency_key).await
     {
         tracing::debug!(%error, "a planned run was not accepted");
     }
 }
 
-/// Returns the wall clock, corrected if most other nodes have another time.
+/// Returns the median time of the other nodes if there are at least two, and otherwise our own.
 fn majority_clock(monitor: &Monitor, rpc: &NodeRpc) -> Wall {
     // With only two clocks, the wrong one cannot be identified.
     match monitor.time_of_others() {

@@ -1,8 +1,9 @@
 //! Lifetime of offered grants.
 //!
-//! A grant lets a stack use a folder or a volume of this computer. It is only *offered* until a
-//! start of the stack accepts it. An offer lasts while the request that made it is under way, and
-//! afterwards only as long as the current specification of the stack uses it.
+//! A grant is the permission for a stack to use a folder or a volume of this computer. A request
+//! such as `covey apply` only *offers* the grant; it becomes active when the stack next starts. A
+//! request that fails must not leave permissions behind. So once the request is over, we withdraw
+//! every offer that the stack's current specification does not use.
 
 use std::{io, sync::Arc};
 
@@ -12,7 +13,8 @@ use tokio::sync::{OwnedRwLockReadGuard, RwLock};
 use super::Stacks;
 
 impl Stacks {
-    /// Keeps the offered grants of a stack until the result is dropped.
+    /// Protects a stack's offers from being withdrawn until the returned guard is dropped. Unused
+    /// offers from earlier requests are withdrawn first.
     pub(crate) async fn hold_offers(&self, name: &Name) -> OwnedRwLockReadGuard<()> {
         self.withdraw_unused_offers(name).await;
         self.offer_lock(name).read_owned().await
@@ -39,20 +41,20 @@ impl Stacks {
             .base
             .requests
             .read(move |node| {
-                let set = node.data_set(&agent)?;
+                let data_set = node.data_set(&agent)?;
                 let project = node.spec(&agent)?.compose_project()?.clone();
-                Some((set, project))
+                Some((data_set, project))
             })
             .await
             .map_err(io::Error::other)?;
 
         match stack {
-            Some((set, project)) => host.narrow_offers(name, set, project).await,
+            Some((data_set, project)) => host.narrow_offers(name, data_set, project).await,
             None => host.revoke(name).await,
         }
     }
 
-    /// Returns the lock on the offers of a stack. Requests share it; a withdrawal needs it alone.
+    /// Returns the lock on a stack's offers. Requests take it for reading, withdrawals for writing.
     fn offer_lock(&self, name: &Name) -> Arc<RwLock<()>> {
         let mut locks = self.offer_locks.lock();
         // Forget the locks that are not in use, so that the map does not grow.

@@ -66,7 +66,8 @@ pub struct StackProgress {
 pub(crate) struct Stacks {
     pub(super) base: Arc<Base>,
     pub(super) journal: Journal,
-    /// Lock of each stack, shared by the requests that may offer grants to it.
+    /// Per-stack locks that keep folder permissions from being withdrawn while the request that
+    /// offered them is still running; see the `offers` module.
     pub(super) offer_locks: Arc<Mutex<BTreeMap<Name, Arc<RwLock<()>>>>>,
     state: Arc<Mutex<StacksState>>,
 }
@@ -123,8 +124,9 @@ impl Stacks {
 
     /// Begins an operation, unless an earlier one is unfinished.
     pub(crate) async fn begin(&self, name: &Name, step: StackStep) -> io::Result<StackOperation> {
-        let busy = || io::Error::other("an earlier adoption or release is still under way");
+        let busy = || io::Error::other("an earlier adoption or release is still in progress");
         let operation = self.claim(name, step).ok_or_else(busy)?;
+        // A leftover entry belongs to an interrupted operation, which has to be recovered first.
         if self.journal.read(name).await?.is_some() {
             return Err(busy());
         }
@@ -166,7 +168,8 @@ impl Stacks {
         progress
     }
 
-    /// Returns the recent failures, and the foreign containers on the data of stacks.
+    /// Returns a problem for each recent failure, and for each stack whose files are used by a
+    /// container outside of Covey.
     pub(crate) fn problems(&self) -> Vec<ProblemView> {
         let mut state = self.state.lock();
         state.failures.retain(|_, failure| failure.at.elapsed() < FAILURE_TTL);
@@ -200,11 +203,14 @@ impl StackOperation {
         self.stacks.state.lock().running.insert(self.name.clone(), running);
     }
 
-    /// Copies the newly granted data, and enters the step `next`, which cannot be cancelled.
+    /// Copies the stack's data into the snapshot store while the stack still runs, so that the
+    /// first snapshot is quick. Then enters the step `next`, from which on the user can no longer
+    /// cancel.
     pub(crate) async fn precopy(&self, next: StackStep) -> io::Result<()> {
         let result = self.stacks.base.host.precopy(&self.name, Arc::clone(&self.copy)).await;
         self.enter(if result.is_ok() { next } else { StackStep::Undoing });
 
+        // Checked after the step has changed, so that a last-moment cancellation is not missed.
         if self.copy.is_cancelled() {
             return Err(io::Error::other("the copy was cancelled"));
         }
@@ -216,13 +222,13 @@ impl StackOperation {
         self.stacks.journal.write(&self.name, entry).await
     }
 
-    /// Executes a command of this node's user.
+    /// Executes a command as if this node's user had given it.
     pub(crate) async fn execute(&self, command: Command) -> io::Result<()> {
         let Base { id, requests, .. } = &*self.stacks.base;
         requests.command(*id, command).await.map(drop).map_err(io::Error::other)
     }
 
-    /// Reads from the node; `read` also gets the name of the stack.
+    /// Calls `read` with the node's state machine and the stack's name, and returns its result.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         read: fn(&Node, &Name) -> T,
@@ -260,26 +266,27 @@ impl StackOperation {
             self.execute(Command::StopAgent { name: self.name.clone() }).await?;
         }
 
-        let ended = self
+        let has_stopped = self
             .await_agent(|agent| match agent.and_then(|agent| agent.phase) {
                 Some(phase) if phase.is_active() => None,
                 _ => Some(()),
             })
-            .await?;
+            .await?
+            .is_some();
 
         // A timeout is no error here, because the remaining containers are counted below.
         let removal = self.stacks.base.host.await_removed_containers(&self.name);
         let _ = timeout(ImportedAgent::START_TIMEOUT, removal).await;
 
-        let (running, stopped) = ComposeEngine::find().await?.count_own(&self.name).await?;
-        if ended.is_none() || running > 0 {
+        let (running, total) = ComposeEngine::find().await?.count_own(&self.name).await?;
+        if !has_stopped || running > 0 {
             return Err(io::Error::other("its containers do not stop"));
         }
 
-        Ok(stopped)
+        Ok(total)
     }
 
-    /// Returns a problem of the stack.
+    /// Builds the problem that tells the user that this operation has failed.
     pub(super) fn problem(&self, text: String) -> ProblemView {
         ProblemView::new(ProblemKind::OperationFailed, Subject::Agent(self.name.clone()), text)
     }

@@ -1,5 +1,8 @@
 //! Completes or undoes the hand-over of a stack between Compose and Covey.
 //!
+//! An *adoption* moves a stack from Compose to Covey, where it runs as an agent. A *release* moves
+//! it back. Both record how far they have come in a journal entry on disk.
+//!
 //! What remains to be done is read from the journal entry alone. The same steps therefore follow a
 //! success, a failure and a power loss, and each of them can safely be repeated.
 
@@ -18,17 +21,18 @@ use super::{StackOperation, StackStep, journal::JournalEntry};
 
 /// Reason that is given for an undo if no error is known, as after a power loss.
 const INTERRUPTED: &str = "Covey was interrupted";
-/// Time without an exit after which the services count as started, as in the trial of an update.
+/// Time for which all services must run without exiting before they count as started. Updates of
+/// agents use the same time.
 const STABLE_TIME: Duration = Duration::from_secs(5);
 /// Number of `STABLE_TIME` periods in which a service may crash. Many services crash until their
 /// database is ready.
 const STABILITY_ROUNDS: usize = 12;
 
-/// Problem of an operation that was undone; `None` if the operation is complete.
+/// Outcome of a hand-over: `None` if it was completed, or the problem to report if it was undone.
 type HandOverEnd = Option<ProblemView>;
 
 impl StackOperation {
-    /// Completes or undoes the operation, whose steps so far had the result `steps`.
+    /// Completes or undoes the operation. `steps` is the result of the steps taken so far.
     ///
     /// # Errors
     ///
@@ -62,31 +66,33 @@ impl StackOperation {
     async fn follow_journal(&self, cause: Option<String>) -> io::Result<HandOverEnd> {
         let journal = &self.stacks.journal;
         let Some(entry) = journal.read(&self.name).await? else {
+            // Without an entry, no step has been taken, so there is nothing to undo.
             return Ok(
-                cause.map(|cause| self.undone("handed over", &cause, "Nothing was changed."))
+                cause.map(|cause| self.undo_notice("handed over", &cause, "Nothing was changed."))
             );
         };
         let reason = cause.as_deref().unwrap_or(INTERRUPTED);
 
         let outcome = match entry {
             JournalEntry::Copy => {
+                // Only the permissions to use the stack's folders have to be withdrawn.
                 self.stacks.base.host.revoke(&self.name).await?;
-                Some(self.undone("adopted", reason, "Its containers were not touched."))
+                Some(self.undo_notice("adopted", reason, "Its containers were not touched."))
             }
-            JournalEntry::Switch(containers) => self.decide(containers, reason).await?,
+            JournalEntry::Switch(containers) => self.park_or_undo(containers, reason).await?,
             JournalEntry::Park(containers) => self.park(containers).await?,
             JournalEntry::Undo { containers, reason } => self.undo(containers, &reason).await?,
-            // The removal of the agent has committed the release.
+            // Removing the agent is the last step of a release, so this release is complete.
             JournalEntry::Release { .. } if self.read(Node::agent).await?.is_none() => None,
             JournalEntry::Release { project, new_volumes, was_running } => {
-                self.take_back(&project, &new_volumes).await?;
+                self.clean_up_release(&project, &new_volumes).await?;
                 if was_running {
                     self.resume().await?;
                 } else if self.read(Node::agent).await?.is_some_and(|agent| agent.should_run) {
                     // The stack was started only to move it back to this computer.
                     self.execute(Command::StopAgent { name: self.name.clone() }).await?;
                 }
-                Some(self.undone("released", reason, "It stays under Covey."))
+                Some(self.undo_notice("released", reason, "Covey still manages it."))
             }
         };
 
@@ -94,10 +100,14 @@ impl StackOperation {
         Ok(outcome)
     }
 
-    /// Completes an adoption whose agent starts, and undoes any other.
-    async fn decide(&self, containers: Vec<OldContainer>, reason: &str) -> io::Result<HandOverEnd> {
-        // The engine may not be up yet after a boot, and a failed start would then say nothing
-        // about the stack.
+    /// Completes the adoption if the new agent starts successfully, and undoes it otherwise.
+    async fn park_or_undo(
+        &self,
+        containers: Vec<OldContainer>,
+        reason: &str,
+    ) -> io::Result<HandOverEnd> {
+        // After a boot, the container engine may not be up yet. The agent would then fail through
+        // no fault of the stack, so we return an error here and are retried later.
         ComposeEngine::find().await?;
         self.enter(StackStep::Starting);
 
@@ -105,7 +115,8 @@ impl StackOperation {
             return self.park(containers).await;
         };
 
-        // The cause may be a full disk, which must not keep the stack down.
+        // The start may have failed because the disk is full, and then this write fails too. We
+        // undo the adoption anyway, so that the stack does not stay down.
         let entry = JournalEntry::Undo { containers: containers.clone(), reason: reason.clone() };
         if let Err(error) = self.record(&entry).await {
             tracing::warn!(stack = %self.name, %error, "the undo is not in the journal");
@@ -122,7 +133,8 @@ impl StackOperation {
             None => Some(Err(reason_if_missing.to_owned())),
         });
 
-        // A crash loop would keep the stack down for its whole start timeout.
+        // Watch for a crash loop meanwhile. Otherwise we would only notice it at the start timeout,
+        // and the stack would be down all that time.
         let crashes = async {
             loop {
                 if let Some(reason) = self.crashing_service().await {
@@ -136,7 +148,8 @@ impl StackOperation {
         };
 
         Ok(match result {
-            // A service without a health check counts as started before it has a chance to fail.
+            // A service without a health check counts as started at once, even if it crashes a
+            // second later. So watch the services a little longer.
             Some(Ok(())) => self.crashing_service().await,
             Some(Err(reason)) => Some(reason),
             None => Some("it did not start in time".to_owned()),
@@ -159,7 +172,7 @@ impl StackOperation {
                 return start_result(&agent)?.err();
             }
 
-            // The first round without a crash ends the observation.
+            // If no service has crashed in this round, the stack is stable and `?` returns `None`.
             let (name, _) = after.into_iter().find(|(name, status)| {
                 let has_restarted =
                     before.get(name).is_some_and(|earlier| earlier.restarts != status.restarts);
@@ -201,7 +214,7 @@ impl StackOperation {
         }
 
         if refusals.is_empty() {
-            return Ok(Some(self.undone("adopted", reason, "It is under Compose as before.")));
+            return Ok(Some(self.undo_notice("adopted", reason, "Compose manages it, as before.")));
         }
 
         let detail = format!(
@@ -211,14 +224,18 @@ impl StackOperation {
         Ok(Some(self.problem(format!("{} was not adopted: {reason}", self.name)).detail(detail)))
     }
 
-    /// Removes the placeholders of a release, and those of its volumes that hold no data yet.
-    async fn take_back(&self, project: &str, new_volumes: &[String]) -> io::Result<()> {
+    /// Removes what a failed release has prepared for Compose: the placeholder containers, and the
+    /// new volumes unless they already hold the stack's data.
+    async fn clean_up_release(&self, project: &str, new_volumes: &[String]) -> io::Result<()> {
         let engine = ComposeEngine::find().await?;
         let host = &self.stacks.base.host;
 
         self.enter(StackStep::Undoing);
         engine.remove_placeholders(project).await?;
 
+        // Withdraw the stack's permission (its *grant*) for new volumes that it has not begun to
+        // use. A volume that is still granted afterwards is part of the stack's data, and must
+        // stay.
         if !new_volumes.is_empty() {
             host.revoke(&self.name).await?;
         }
@@ -243,7 +260,7 @@ impl StackOperation {
     }
 
     /// Returns the problem that reports an undone operation. `state` says where the stack is now.
-    fn undone(&self, verb: &str, reason: &str, state: &str) -> ProblemView {
+    fn undo_notice(&self, verb: &str, reason: &str, state: &str) -> ProblemView {
         let text = format!("{} was not {verb}: {}", self.name, reason.trim_end_matches('.'));
         self.problem(text).detail(state).quiet()
     }

@@ -33,19 +33,20 @@ pub(super) async fn run(messages: Messages, task_call: TaskCall) -> Option<Settl
     };
     let result = messages.call_named(call, |_| format!("task {task}")).await;
 
-    let end = apply_schema(attempt_end(result)?, check).await.bounded();
+    let end = attempt_end(result)?;
+    let end = validate_result(end, check).await.bounded();
     Some(Settlement { task, attempt, agent, end })
 }
 
 /// Turns a result that does not match the schema of the task into a failure.
-async fn apply_schema(end: AttemptEnd, check: Option<String>) -> AttemptEnd {
-    let Some(check) = check else { return end };
+async fn validate_result(end: AttemptEnd, schema_json: Option<String>) -> AttemptEnd {
+    let Some(schema_json) = schema_json else { return end };
     let AttemptEnd::Done { value: TaskValue::Response(value), .. } = &end else { return end };
     let value = value.clone();
 
     // Schema compilation and validation of large results may block.
     let validation = tokio::task::spawn_blocking(move || {
-        let schema = serde_json::from_str(&check).map_err(|error| error.to_string())?;
+        let schema = serde_json::from_str(&schema_json).map_err(|error| error.to_string())?;
         SchemaValidator::new(&schema)?.validate(&value)
     });
 
@@ -73,16 +74,20 @@ fn attempt_end(result: Result<CallReply, AgentCallError>) -> Option<AttemptEnd> 
     let reason = error.to_string();
     Some(match error {
         AgentCallError::NodeStopped => return None,
+        // Another attempt would fail in the same way.
         AgentCallError::Agent { .. }
         | AgentCallError::TooBig
         | AgentCallError::NotJson
         | AgentCallError::KeyReused { .. }
         | AgentCallError::BadKey => AttemptEnd::Failed { reason },
         AgentCallError::AnswerTooBig => AttemptEnd::TooLong,
+        // The work was lost with the agent, so another agent is asked next.
         AgentCallError::Crashed { .. } => AttemptEnd::Lost { reason },
+        // Only the response is missing. The agent may still be working, so it is asked again.
         AgentCallError::Lost { .. } | AgentCallError::TimedOut { .. } => {
             AttemptEnd::Late { reason }
         }
+        // The agent never began the task, so this does not use up an attempt.
         AgentCallError::Unknown { .. }
         | AgentCallError::Stopped { .. }
         | AgentCallError::Unreachable { .. }
@@ -106,9 +111,9 @@ mod tests {
         };
         let check = || Some(r#"{"const": 42}"#.to_owned());
 
-        assert_eq!(apply_schema(done("42"), check()).await, done("42"));
-        assert_eq!(apply_schema(done("41"), None).await, done("41"));
-        let mismatch = apply_schema(done("41"), check()).await;
+        assert_eq!(validate_result(done("42"), check()).await, done("42"));
+        assert_eq!(validate_result(done("41"), None).await, done("41"));
+        let mismatch = validate_result(done("41"), check()).await;
         assert!(matches!(mismatch, AttemptEnd::SchemaMismatch { .. }), "{mismatch:?}");
     }
 

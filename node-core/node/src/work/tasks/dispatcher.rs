@@ -4,8 +4,9 @@
 //! the steward finds the agents that could take its tasks (the *candidates*), lets the
 //! `Dispatcher` decide, and then starts the calls and proposes the assignments.
 //!
-//! The survivor of a two-node cluster has no majority. It runs jobs in an *overlay*, a private copy
-//! of the cluster state, and enters them into the Raft log later.
+//! A *job* is a task that runs a command on a node instead of calling an agent. Jobs keep running
+//! when a two-node cluster loses its majority: the surviving node records them in an *overlay*, a
+//! private copy of the cluster state, and enters them into the Raft log later.
 
 use std::{
     collections::{BTreeMap, HashMap},
@@ -39,13 +40,13 @@ use crate::{
     work::messages::Messages,
 };
 
-/// Lifetime of cached task candidates: a search for a thousand agents occupies the event loop of
-/// the node for a millisecond.
+/// Time for which a queue's candidates are cached. Searching in every round would be too costly:
+/// with a thousand agents, one search blocks the node's event loop for a millisecond.
 const CANDIDATE_TTL: Duration = Duration::from_millis(100);
 /// Interval between checks while a task waits for an agent.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Minimum pause between two rounds. A deadline that has passed here may not have passed on the
-/// leader's clock yet.
+/// leader's clock yet, and without a pause we would spin until it has.
 const MIN_PAUSE: Duration = Duration::from_millis(10);
 /// Pause after a failed proposal.
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -70,7 +71,7 @@ struct TaskSteward {
     /// Calls that were started, by the number of their task.
     calls: HashMap<u64, AbortHandle>,
     /// Owner of the Tokio tasks that run the calls.
-    tasks: JoinSet<()>,
+    call_set: JoinSet<()>,
     /// Channel to the Tokio task that proposes the results.
     results: mpsc::Sender<Settlement>,
 }
@@ -85,7 +86,7 @@ struct CachedCandidates {
 /// Starts the steward of tasks.
 pub(crate) fn start(base: &Base, messages: Messages, settings: NodeSettings) {
     base.supervise("task steward", move |base| {
-        follow(StewardHandles {
+        run_steward(StewardHandles {
             stewardship: base.stewardship(StatePart::Tasks),
             consensus: base.consensus,
             messages: messages.clone(),
@@ -95,24 +96,25 @@ pub(crate) fn start(base: &Base, messages: Messages, settings: NodeSettings) {
 }
 
 /// Runs a round whenever one is due or the tasks change, until the node stops.
-async fn follow(handles: StewardHandles) {
+async fn run_steward(handles: StewardHandles) {
     // Randomness spreads the assignments; without entropy, a constant seed is sufficient.
     let seed = entropy::bytes().map_or(0, u64::from_be_bytes);
     let (result_sender, results) = mpsc::channel(RESULT_CAPACITY);
+    let batch_interval = Duration::ZERO;
     let mut proposer =
-        Task::spawn(propose_results(handles.consensus.clone(), results, Duration::ZERO));
+        Task::spawn(propose_results(handles.consensus.clone(), results, batch_interval));
 
     let mut steward = TaskSteward {
         handles,
         dispatcher: Dispatcher::new(seed),
         candidates: BTreeMap::new(),
         calls: HashMap::new(),
-        tasks: JoinSet::new(),
+        call_set: JoinSet::new(),
         results: result_sender,
     };
 
     loop {
-        reap(&mut steward.tasks);
+        reap(&mut steward.call_set);
         let pause = steward.run_round().await;
 
         let next_round = async {
@@ -139,7 +141,7 @@ impl TaskSteward {
         }
 
         let lost_attempts = self.lost_jobs(&queues);
-        let mut candidates = self.candidates(queues).await;
+        let mut candidates = self.refresh_candidates(queues).await;
         if self.handles.stewardship.has_overlay() {
             // Other members cannot report to an overlay, so only this node may take the work.
             let own_id = self.handles.stewardship.node();
@@ -153,20 +155,22 @@ impl TaskSteward {
         let dispatcher = &mut self.dispatcher;
         let reservations = active_reservations(&self.handles.consensus);
         let round = self.handles.stewardship.read_local(|state| {
+            // Keep jobs off the computers that another user has reserved.
             state.tasks().apply_reservations(&reservations, &mut candidates);
             dispatcher.set_reservations(reservations);
             dispatcher.round(state.tasks(), clock, &candidates, limits)
         })?;
 
         let pause = pause_after(&round, clock);
-        if !self.execute(round, lost_attempts, limits).await {
+        let is_committed = self.execute(round, lost_attempts, limits).await;
+        if !is_committed {
             return Some(RETRY_INTERVAL);
         }
 
         pause
     }
 
-    /// Returns the queues with open tasks of which this node is the steward.
+    /// Returns the queues that have open tasks and that this node is the steward for.
     fn queues(&self) -> Vec<Queue> {
         let stewardship = &self.handles.stewardship;
 
@@ -182,8 +186,11 @@ impl TaskSteward {
         queues
     }
 
-    /// Returns settlements for the running jobs whose node is down or has become an observer, since
-    /// such a node reports no result. A node that was down may return, and still run these jobs.
+    /// Returns a `Settlement`, the record that ends an attempt, for each job that has lost its
+    /// node.
+    ///
+    /// A job's node normally reports the result itself. It cannot do so once it is down or has
+    /// become an observer, so the steward has to end the attempt.
     fn lost_jobs(&self, queues: &[Queue]) -> Vec<Settlement> {
         let stewardship = &self.handles.stewardship;
         // Other members cannot report to an overlay.
@@ -204,7 +211,7 @@ impl TaskSteward {
     }
 
     /// Returns a settlement for the job `id` if its node cannot report a result. If `only_node` is
-    /// set, no other node can.
+    /// set, every other node counts as unable to report.
     fn settle_if_lost(
         &self,
         tasks: &Tasks,
@@ -222,12 +229,16 @@ impl TaskSteward {
             return None;
         }
 
+        // `Late` rather than `Lost`, because the node may come back with the job still running.
         let end = AttemptEnd::Late { reason: "its computer was lost".to_owned() };
         Some(Settlement { task: id, attempt: task.attempt, agent: agent.clone(), end })
     }
 
     /// Returns the candidates for each queue, and searches again where the cache has expired.
-    async fn candidates(&mut self, queues: Vec<Queue>) -> BTreeMap<Queue, Vec<TaskCandidate>> {
+    async fn refresh_candidates(
+        &mut self,
+        queues: Vec<Queue>,
+    ) -> BTreeMap<Queue, Vec<TaskCandidate>> {
         let now = Instant::now();
         self.candidates.retain(|queue, _| queues.contains(queue));
 
@@ -277,7 +288,7 @@ impl TaskSteward {
             let messages = self.handles.messages.clone();
             let results = self.results.clone();
             let task = call.task;
-            let abort_handle = self.tasks.spawn(async move {
+            let abort_handle = self.call_set.spawn(async move {
                 if let Some(settlement) = attempt::run(messages, call).await {
                     // The channel is closed when the node stops.
                     let _ = results.send(settlement).await;
@@ -298,7 +309,8 @@ impl TaskSteward {
         }
 
         for command in commands {
-            if let Err(error) = self.handles.stewardship.propose(command, None).await {
+            let idempotency_key = None;
+            if let Err(error) = self.handles.stewardship.propose(command, idempotency_key).await {
                 tracing::debug!(%error, "task command was not committed; retrying");
                 return false;
             }
@@ -308,7 +320,8 @@ impl TaskSteward {
     }
 }
 
-/// Returns the longest pause after `round`, which ran at the Raft time `clock`.
+/// Returns how long the steward may sleep after `round`, which ran at the Raft time `clock`;
+/// `None` if it may sleep until something changes.
 fn pause_after(round: &DispatchRound, clock: u64) -> Option<Duration> {
     let has_stuck_tasks = !round.stuck.is_empty();
     let until_deadline =

@@ -29,8 +29,8 @@ pub(crate) async fn propose_results(
 ) {
     // A result that did not fit into the previous batch begins the next one.
     let mut carry_over = None;
-    // Tasks that propose results for queues that may have another steward by now. They are aborted
-    // when the node stops.
+    // Background retries for queues that may have another steward by now. They are aborted when the
+    // node stops.
     let mut former_steward_tasks = JoinSet::new();
 
     loop {
@@ -88,7 +88,8 @@ async fn propose_batch(
     batch: &[Settlement],
     receiver: &mpsc::Receiver<Settlement>,
 ) -> Result<(), ProposeError> {
-    // After the node stops, the next steward resumes the calls.
+    // The channel closes when this node stops. We can give up then, because the next steward
+    // repeats the calls and gets the results again.
     while !receiver.is_closed() {
         match propose(consensus, batch).await {
             Ok(()) => return Ok(()),
@@ -103,8 +104,9 @@ async fn propose_batch(
 
 /// Proposes the results of one queue until they are committed, or none of them is needed any more.
 ///
-/// Another steward normally resumes the calls. If that node is lost, this node may become the
-/// steward again, and it does not repeat calls that it has completed.
+/// Normally the new steward repeats the calls and reports these results itself. But if it fails
+/// first, this node may become the steward again. It would not repeat calls that it has already
+/// completed, so the results must not be dropped here.
 async fn propose_as_former_steward(consensus: ConsensusHandle, settlements: Vec<Settlement>) {
     let start = Instant::now();
     while propose(&consensus, &settlements).await.is_err() {
@@ -136,10 +138,13 @@ fn is_pending(tasks: &Tasks, settlement: &Settlement) -> bool {
     is_success && !task.is_over()
 }
 
-/// Proposes a batch once; a rejection by the cluster state is final.
+/// Proposes a batch once. A rejection by the cluster state counts as `Ok`, because trying again
+/// would not help.
 async fn propose(consensus: &ConsensusHandle, batch: &[Settlement]) -> Result<(), ProposeError> {
     let group = consensus.group().ok_or(ProposeError::NoLeader)?;
-    match group.propose(TaskCommand::Settle(batch.to_vec()), None, PROPOSE_TIMEOUT).await {
+    let idempotency_key = None;
+    match group.propose(TaskCommand::Settle(batch.to_vec()), idempotency_key, PROPOSE_TIMEOUT).await
+    {
         Err(error @ (ProposeError::Refused(_) | ProposeError::TooLarge { .. })) => {
             tracing::warn!(%error, "task results were rejected");
             Ok(())

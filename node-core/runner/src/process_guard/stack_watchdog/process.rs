@@ -18,10 +18,12 @@ use covey_os::clock;
 use super::{Renewal, WatchedStack};
 use crate::process_guard::unix::post;
 
-/// Interval of the checks. Timers do not count the time for which the computer sleeps.
+/// Interval at which the leases are checked. One long timer would fire too late, because timers
+/// stand still while the computer sleeps.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// Silence after which a node counts as hanging. Such a node would leave its containers paused.
-const THAW_AFTER: Duration = Duration::from_secs(5);
+/// A node that sends no renewal for this long counts as hanging. It may have paused containers for
+/// a snapshot, so the watchdog resumes them.
+const UNPAUSE_AFTER: Duration = Duration::from_secs(5);
 /// Pause before a request is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 /// Time for which a stop is repeated. Containers may keep running while their engine restarts.
@@ -39,7 +41,7 @@ pub(in crate::process_guard) fn run(folder: &Path) -> io::Result<()> {
 
         // The node has ended, possibly in the middle of a snapshot.
         let _unlocked = lock.unlock();
-        thaw(scope, &last);
+        unpause_all(scope, &last);
 
         while last.stacks.iter().any(|stack| stack.stop.is_some())
             && folder.exists()
@@ -66,7 +68,7 @@ fn read_renewals(sender: &SyncSender<Renewal>) {
 /// Watches the stacks until the node has ended, and returns its last renewal.
 fn follow_node<'a>(scope: &'a Scope<'a, '_>, lock: &File, renewals: &Receiver<Renewal>) -> Renewal {
     let mut last = Renewal::default();
-    let mut is_thawed = false;
+    let mut has_unpaused = false;
 
     loop {
         match renewals.recv_timeout(CHECK_INTERVAL) {
@@ -77,12 +79,12 @@ fn follow_node<'a>(scope: &'a Scope<'a, '_>, lock: &File, renewals: &Receiver<Re
                 }
 
                 last = renewal;
-                is_thawed = false;
+                has_unpaused = false;
             }
             Err(RecvTimeoutError::Timeout) => {
-                if !is_thawed && clock::uptime() > last.at + THAW_AFTER {
-                    is_thawed = true;
-                    thaw(scope, &last);
+                if !has_unpaused && clock::uptime() > last.at + UNPAUSE_AFTER {
+                    has_unpaused = true;
+                    unpause_all(scope, &last);
                 }
 
                 stop_expired(scope, &mut last);
@@ -99,8 +101,9 @@ fn has_successor(lock: &File) -> bool {
     is_taken
 }
 
-/// Resumes all containers, twice, because the engine may still be executing a pause.
-fn thaw<'a>(scope: &'a Scope<'a, '_>, renewal: &Renewal) {
+/// Resumes all containers. The engine may still be executing the node's last pause request, which
+/// would take effect after the first attempt, so a second attempt follows.
+fn unpause_all<'a>(scope: &'a Scope<'a, '_>, renewal: &Renewal) {
     for stack in renewal.stacks.iter().cloned() {
         scope.spawn(move || {
             for delay in [Duration::ZERO, RETRY_INTERVAL] {
@@ -121,7 +124,8 @@ fn stop_expired<'a>(scope: &'a Scope<'a, '_>, renewal: &mut Renewal) {
         // Taking the lease out ensures that the stack is stopped only once.
         let Some((_, grace)) = stop.take_if(|(lease_end, _)| *lease_end <= now) else { continue };
 
-        // A disk that hangs may be the reason for the silence, and must not delay the stop.
+        // The marker tells the node that the watchdog stopped the stack. Another thread creates
+        // it, because the node may be silent due to a hanging disk, which must not delay the stop.
         let marker = marker.clone();
         scope.spawn(move || drop(File::create(marker)));
 

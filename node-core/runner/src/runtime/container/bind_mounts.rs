@@ -3,8 +3,9 @@
 //! The node runs these checks before an update from the project `old` to the project `new`. Each
 //! check returns a message for the person who asked for the update.
 //!
-//! People move folders themselves and then change the path, so only the files show a mistake, such
-//! as a compose file with relative paths that is applied from another folder.
+//! A changed path alone proves nothing, because the person may have moved the folder too. The
+//! checks therefore look at the files. A typical mistake is to apply a compose file with relative
+//! paths from another folder, so that `./data` suddenly means an empty folder.
 
 use std::{
     collections::BTreeMap,
@@ -39,7 +40,8 @@ struct MountPoint {
     destination: PathBuf,
 }
 
-/// Describes a folder with files that `new` replaces by an empty folder or volume, with the remedy.
+/// Looks for a mounted folder with files, instead of which `new` would give the service an empty
+/// folder or volume. Returns a message with the remedy if there is one.
 pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<String> {
     for (name, service) in &old.services {
         for text in &service.volumes {
@@ -47,7 +49,7 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
             let Some(UnprotectedPlace::Path(folder)) = old.local_place(mount) else { continue };
 
             // The files stay reachable if the folder, or a folder above it, is still mounted.
-            let Some(mounts) = later_mounts(old, new, name) else { continue };
+            let Some(mounts) = mounts_after_update(old, new, name) else { continue };
             if mounts.iter().any(|later| Path::new(&folder).starts_with(later.source)) {
                 continue;
             }
@@ -55,14 +57,14 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
             let Mount { source, target, .. } = mount;
             let later = mounts.iter().find(|later| Path::new(later.target) == Path::new(target));
             let starts_empty = if let Some(later) = later {
-                later.source.starts_with('/') && !is_filled(later.source).await
+                later.source.starts_with('/') && !has_files_async(later.source).await
             } else {
                 // Without a mount, the service gets a new volume if its image declares one there.
                 let image = service.image_reference();
                 new.services.contains_key(name) && declares_volume(&image, target).await
             };
 
-            if starts_empty && is_filled(source).await {
+            if starts_empty && has_files_async(source).await {
                 return Some(format!(
                     "the service {name} would find {target} empty, because its files are in \
                      {source}: keep that mount, or move the files first. To start empty on purpose, \
@@ -75,8 +77,8 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
     None
 }
 
-/// Describes files of the running `instances` that a new volume or an empty folder of `new` would
-/// cover, with the remedy.
+/// Looks for a mount that `new` adds, and that would hide files in the running `instances` under an
+/// empty folder or volume. Returns a message with the remedy if there is one.
 pub(crate) async fn covered_files(
     instances: &[Name],
     old: &Project,
@@ -91,8 +93,8 @@ pub(crate) async fn covered_files(
 
         for text in &service.volumes {
             let Mount { source, target, is_read_only, .. } = Mount::parse(text);
-            let is_empty =
-                new.is_data_volume(source) || (source.starts_with('/') && !is_filled(source).await);
+            let is_empty = new.is_data_volume(source)
+                || (source.starts_with('/') && !has_files_async(source).await);
             if !is_empty || is_read_only || mounts_source(old, source) {
                 continue;
             }
@@ -129,8 +131,10 @@ impl RunningContainer {
         labels.get("covey.service")
     }
 
-    /// Tells how to keep the written files below `target`; `None` if there are none, or if they are
-    /// a whole mount, whose replacement is checked elsewhere.
+    /// Returns advice on how to keep the files that this container has written below `target`.
+    ///
+    /// Returns `None` if there are none, and also if `target` is a mount point itself, because
+    /// the replacement of a whole mount is checked elsewhere.
     async fn remedy_for_files_at(&self, engine: &Engine, target: &Path) -> Option<&'static str> {
         // If `target` lies within mounts, its files are in the innermost of them.
         let mounts = self.mounts.as_deref().unwrap_or_default();
@@ -140,8 +144,9 @@ impl RunningContainer {
             .max_by_key(|mount| &mount.destination);
         if let Some(MountPoint { source, destination }) = outer {
             let folder = source.join(target.strip_prefix(destination).ok()?);
-            let is_covered =
-                destination != target && source.is_absolute() && is_filled(folder.to_str()?).await;
+            let is_covered = destination != target
+                && source.is_absolute()
+                && has_files_async(folder.to_str()?).await;
             if !is_covered {
                 return None;
             }
@@ -168,19 +173,23 @@ pub(super) fn has_files(path: &Path) -> bool {
     }
 }
 
-/// Runs `has_files` on a blocking thread.
-async fn is_filled(path: &str) -> bool {
+/// Runs `has_files` on a blocking thread, and assumes that there are files if that thread fails.
+async fn has_files_async(path: &str) -> bool {
     let path = path.to_owned();
     spawn_blocking(move || has_files(Path::new(&path))).await.unwrap_or(true)
 }
 
-/// Returns the mounts that `service` has in `new`; `None` if the service has no successor.
-fn later_mounts<'a>(old: &Project, new: &'a Project, service: &str) -> Option<Vec<Mount<'a>>> {
+/// Returns the mounts that `service` has in `new`; `None` if the update removes the service.
+fn mounts_after_update<'a>(
+    old: &Project,
+    new: &'a Project,
+    service: &str,
+) -> Option<Vec<Mount<'a>>> {
     if let Some(later) = new.services.get(service) {
         return Some(later.volumes.iter().map(|text| Mount::parse(text)).collect());
     }
 
-    // The service may have been renamed, so any added service could be its successor.
+    // The service may have been renamed, so the mounts of all added services count.
     let mut has_added_service = false;
     let mut mounts = Vec::new();
     for (name, later) in &new.services {

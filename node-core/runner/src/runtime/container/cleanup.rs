@@ -29,8 +29,8 @@ use crate::{
     },
 };
 
-/// Number of ended instances of an agent from which its next start waits, so that a series of
-/// crashes does not outrun their removal.
+/// When this many ended instances of an agent await removal, its next start waits. Otherwise a
+/// crash loop could create containers faster than they are removed.
 const MAX_ENDED_INSTANCES: usize = 8;
 
 /// Entry of the engine's list of the containers of a node.
@@ -43,8 +43,9 @@ struct OwnContainer {
     labels: BTreeMap<String, String>,
 }
 
-/// Kills the containers that earlier processes of this node left behind, except those of recorded
-/// stacks, and queues them for removal. After one success, further calls do nothing.
+/// Kills the containers that earlier processes of this node left behind, and queues them for
+/// removal. Containers in the record of a stack are spared, because they are meant to outlive the
+/// node. After one success, further calls do nothing.
 pub(super) async fn sweep(ended: &EndedInstances, node: NodeId) -> Result<(), ProgramStartError> {
     ended.swept.get_or_try_init(|| end_orphans(ended, node)).await?;
     Ok(())
@@ -53,7 +54,8 @@ pub(super) async fn sweep(ended: &EndedInstances, node: NodeId) -> Result<(), Pr
 async fn end_orphans(ended: &EndedInstances, node: NodeId) -> Result<(), ProgramStartError> {
     let engine = Engine::find().await?;
 
-    let mut instances = BTreeMap::<_, Vec<String>>::new();
+    // The ids of the containers, grouped by the instance that created them.
+    let mut instances = BTreeMap::<(Name, Epoch), Vec<String>>::new();
     for container in engine.containers_of(node).await? {
         if ended.stacks.has_container(&container.id) {
             continue;
@@ -78,7 +80,7 @@ async fn end_orphans(ended: &EndedInstances, node: NodeId) -> Result<(), Program
     Ok(())
 }
 
-/// Ends and queues all containers of a stack, and then deletes its record.
+/// Kills all containers of a stack, queues them for removal, and deletes the stack's record.
 pub(super) async fn retire_stack(
     engine: &Engine,
     programs: &RuntimeResources,
@@ -99,7 +101,8 @@ pub(super) async fn retire_stack(
     Ok(())
 }
 
-/// Renames an ended container of this node that still has `name`, because its removal takes time.
+/// Makes `name` available for a new container. An ended container of this node may still have the
+/// name while it waits for its removal, and is then renamed.
 pub(super) async fn free_name(
     engine: &Engine,
     programs: &RuntimeResources,
@@ -128,6 +131,7 @@ pub(super) async fn make_way(
     ended: &EndedInstances,
     agent: &Name,
 ) -> Result<(), EngineError> {
+    // A container is *unconfirmed* if the engine has not confirmed its end, so it may still run.
     let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
     for name in ended.unconfirmed() {
         engine.end(&name, deadline).await?;
@@ -195,7 +199,7 @@ async fn remove(
     let mut containers = engine.containers_of(node).await.map_err(io::Error::other)?;
     containers.retain(|container| container.belongs_to(instance));
 
-    // The files are collected in a draft folder, which an interrupted attempt may have left.
+    // The files are collected in a draft folder. An interrupted attempt may have left one behind.
     remove_draft(leftovers).await?;
     let result = set_aside(engine, &instance.agent, &containers, leftovers).await;
     remove_draft(leftovers).await?;
@@ -213,7 +217,7 @@ async fn remove(
     engine.clear_networks(node).await.map_err(io::Error::other)
 }
 
-/// Makes one leftover of the written files of `containers`, with a folder for each service.
+/// Saves the files that `containers` have written as one leftover, with a folder for each service.
 async fn set_aside(
     engine: &Engine,
     agent: &Name,
@@ -277,7 +281,7 @@ impl Engine {
     /// Kills a container, if it runs. Tries at least once, and again until `deadline`.
     pub(super) async fn end(&self, name: &str, deadline: Instant) -> Result<(), EngineError> {
         loop {
-            // Each request to a hanging engine costs a timeout, so the others are then skipped.
+            // If the engine hangs, every further request would only wait for its own timeout.
             let is_hanging = matches!(self.kill(name).await, Err(EngineError::NoResponse(_)));
             if !is_hanging {
                 if self.has_ended(name).await {
@@ -288,7 +292,7 @@ impl Engine {
             }
 
             if Instant::now() >= deadline {
-                return Err(no_response(format!("the container {name} does not end")));
+                return Err(no_response(format!("the container {name} does not stop")));
             }
             sleep(RETRY_INTERVAL).await;
         }

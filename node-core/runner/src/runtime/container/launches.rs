@@ -35,27 +35,27 @@ struct ExecState {
 }
 
 impl Engine {
-    /// Waits until no command is being launched in a container. `settled` has the ids of the
-    /// commands that earlier calls have waited for.
+    /// Waits until no command is being launched in a container. `checked_ids` collects the commands
+    /// that were waited for, so that later calls skip them.
     ///
     /// Another client can begin a launch at any time, so the pause must follow at once.
     pub(super) async fn await_launches(
         &self,
         container: &str,
-        settled: &mut BTreeSet<String>,
+        checked_ids: &mut BTreeSet<String>,
     ) -> Result<(), EngineError> {
         let deadline = Instant::now() + TIMEOUT;
         loop {
             let list: ExecList = self.get(&format!("/containers/{container}/json")).await?;
             let ids = list.ids.unwrap_or_default();
-            if ids.is_subset(settled) {
+            if ids.is_subset(checked_ids) {
                 return Ok(());
             }
 
             // A client creates a command with one request and starts it with another, which may
             // never come. A command that has not started by this time is no longer waited for.
             let start_by = Instant::now() + RETRY_INTERVAL;
-            for id in ids.difference(settled) {
+            for id in ids.difference(checked_ids) {
                 while Instant::now() < deadline && self.is_launching(id, start_by).await? {
                     sleep(POLL_INTERVAL).await;
                 }
@@ -64,7 +64,7 @@ impl Engine {
             if Instant::now() >= deadline {
                 return Err(EngineError::Reported("commands keep starting in it".to_owned()));
             }
-            *settled = ids;
+            *checked_ids = ids;
         }
     }
 

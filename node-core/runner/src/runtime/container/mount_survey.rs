@@ -107,13 +107,15 @@ impl SurveyedVolume {
     }
 }
 
-/// Returns the cause if this computer lacks the disk or share of a requirement.
+/// Checks that this computer has a required disk or share. Returns what is wrong; `None` if nothing
+/// is, or if the check itself fails.
 pub(crate) async fn check(requirement: &Requirement) -> Option<String> {
     if let Requirement::ShareVolume { name, address, is_created } = requirement {
         let engine = Engine::find().await.ok()?;
         return match engine.get::<SurveyedVolume>(&format!("/volumes/{name}")).await {
             Ok(volume) if volume.share().as_ref() == Some(address) => None,
             Ok(_) => Some(format!("the volume {name} is not the share {address}")),
+            // A volume that the stack creates itself (`is_created`) need not exist yet.
             Err(EngineError::Missing(_)) if !is_created => {
                 Some(format!("there is no volume {name} for the share {address}"))
             }
@@ -159,14 +161,14 @@ impl Engine {
         for (name, record) in &project.mounts {
             let Some(options) = &record.driver_options else { continue };
 
-            // Only shares are created. Other options could bind any folder of the computer, and
-            // bypass its policy.
+            // Only volumes for network shares are created. Other driver options could bind any
+            // folder, and so bypass this computer's policy on what agents may mount.
             if MountRecord::share_in(options).is_none() {
                 continue;
             }
 
-            let present = self.call(Method::GET, &format!("/volumes/{name}"), None).await;
-            if let Err(EngineError::Missing(_)) = present {
+            let lookup = self.call(Method::GET, &format!("/volumes/{name}"), None).await;
+            if let Err(EngineError::Missing(_)) = lookup {
                 let volume = json!({ "Name": name, "Driver": "local", "DriverOpts": options });
                 self.call(Method::POST, "/volumes/create", Some(&volume)).await?;
             }

@@ -49,8 +49,10 @@ pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<Str
     Ok(folders)
 }
 
-/// Checks that no link in the data of a stack redirects a volume that stands for a folder
-/// (`o: bind`). Data volumes are skipped, because their grants protect them.
+/// Checks that no symbolic link redirects a volume that is bound to a folder (`o: bind`).
+///
+/// If that folder lies within a stack's data, a container could replace it with a link to any other
+/// folder. Data volumes are skipped, because their grants already fix their paths.
 pub(crate) async fn check_volume_links(
     folders: &Arc<DataFolders>,
     project: &Project,
@@ -66,12 +68,14 @@ pub(crate) async fn check_volume_links(
             continue;
         };
 
+        // An ordinary volume lives in the engine's own storage, and needs no check.
         let own_folder = volume.mountpoint.clone();
         let Ok(path) = volume.folder(name) else { continue };
         if path == own_folder {
             continue;
         }
 
+        // Resolving the path fails at such a link. The resolved path itself is not needed.
         let folders = Arc::clone(folders);
         spawn_blocking(move || folders.resolve_path(&path)).await??;
     }
@@ -127,7 +131,7 @@ impl VolumeLocation {
             ("local", None) => Ok(self.mountpoint),
             ("local", Some(device)) if is_bind => Ok(device.into()),
             _ => Err(io::Error::other(format!(
-                "the volume {name} cannot be data, because it is no folder of this computer"
+                "the volume {name} cannot be data, because it is not a folder on this computer"
             ))),
         }
     }

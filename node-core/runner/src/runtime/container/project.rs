@@ -1,9 +1,11 @@
 //! Agents that are projects: one container for each service, usually in a network of their own.
 //!
-//! An instance supervises its services: it starts them in order, and restarts one that exits while
-//! the others keep running. After a restart of the node and in an update, it takes over those
-//! containers of the previous instance that still fit the specification. After any other end, all
-//! containers are removed.
+//! An *instance* is one run of such an agent. It starts the services in order, and restarts one
+//! that exits while the others keep running.
+//!
+//! When the node restarts or the agent is updated, the old instance *detaches*: it ends, but leaves
+//! its containers running. The new instance *attaches* to those that still fit its specification,
+//! and replaces the rest. If an instance ends for any other reason, all containers are removed.
 //!
 //! A *standalone* project is an agent with a single container. Any other project is a *stack*.
 
@@ -61,8 +63,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs a project until its end, and calls `started` once all its services are ready.
 ///
-/// `begin_trial` is awaited after the services of an earlier version have stopped, and before their
-/// successors are created.
+/// In an update, `begin_trial` takes the snapshot to which a rollback would return. It is awaited
+/// after the outdated containers have stopped, and before the new ones are created.
 pub(crate) async fn run_to_end(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -73,11 +75,14 @@ pub(crate) async fn run_to_end(
 ) -> ExitReason {
     let result = Box::pin(run(programs, context, project, orders, &mut started, begin_trial)).await;
     context.instance.set_workload(None);
+
+    // A stack keeps its record for as long as any of its containers may run.
     let keeps_running = programs.stacks.get(&context.spec.name).is_some();
 
     let reason = match result {
         Ok(reason) => reason,
-        // An update that cannot begin fails here, and does not move the services that still run.
+        // `CannotRun` would make the node try another computer. The old services still run here,
+        // so this is reported as an ordinary failed start instead.
         Err(ProgramStartError::CannotRun(error)) if keeps_running => {
             ExitReason::NotStarted { error }
         }
@@ -93,7 +98,7 @@ pub(crate) async fn run_to_end(
     reason
 }
 
-/// Creates or takes over the containers, supervises them, and retires them after their end.
+/// Creates or takes over the containers, supervises them, and has them removed after their end.
 async fn run(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -102,20 +107,22 @@ async fn run(
     started: &mut (impl FnMut() + Send),
     begin_trial: BoxFuture<'_, io::Result<()>>,
 ) -> Result<ExitReason, ProgramStartError> {
-    // Names become paths, and the author of the specification may not have checked them.
+    // Names from the specification end up in file paths, so they must be valid. The node that wrote
+    // the specification may not have checked them.
     project.check(context.spec).map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
 
     let engine = Engine::find().await?;
     let containers = &Arc::new(ProjectContainers::new(programs, engine, context, project));
     let workload = Workload::Containers(Arc::<ProjectContainers>::clone(containers));
 
-    // If the previous instance has left containers, they are the workload from the beginning.
+    // The workload is what a snapshot pauses. Containers that the previous instance has left are
+    // writing already, so they are registered before the preparation.
     let is_attached = programs.stacks.get(&context.spec.name).is_some();
     if is_attached {
         context.instance.set_workload(Some(workload.clone()));
     }
 
-    // The preparation can take long, because it pulls images, so an order may interrupt it.
+    // Pulling images can take long, so an order to stop or kill may interrupt the preparation.
     let Preparation { project, secrets, kept, volumes } = tokio::select! {
         result = start::prepare(programs, context, project, containers) => result?,
         order = orders.recv() => return Ok(ended_by(order)),
@@ -128,10 +135,14 @@ async fn run(
     let ports = match start::create(programs, context, project, containers, volumes).await {
         Ok(ports) => ports,
         Err(error) => {
-            queue_removal(programs, context, Vec::new());
+            // No new container has started, so none can still be running.
+            let unconfirmed = Vec::new();
+            queue_removal(programs, context, unconfirmed);
             return Err(error);
         }
     };
+
+    // Services that a person has stopped stay off. An attached stack has recorded that already.
     if !is_attached {
         start::keep_stopped(programs, project, containers).await;
     }
@@ -141,7 +152,8 @@ async fn run(
     context.attach(workload);
 
     let instance = RunningProject { programs, context, project, containers, ports, kept };
-    let Some(reason) = instance.follow(orders, started).await else {
+    let Some(reason) = instance.supervise(orders, started).await else {
+        // The instance is detaching, so its containers stay.
         context.instance.execs.close().await;
         return Ok(ExitReason::Stopped);
     };
@@ -154,6 +166,7 @@ fn queue_removal(programs: &RuntimeResources, context: RunContext<'_>, unconfirm
     programs.ended.push(EndedInstance {
         agent: context.spec.name.clone(),
         epoch: Some(context.instance.epoch),
+        // The clean-up finds the containers by their epoch, so no ids are needed.
         containers: Vec::new(),
         unconfirmed,
     });
@@ -174,13 +187,15 @@ struct RunningProject<'a> {
 impl RunningProject<'_> {
     /// Runs the services until the project has ended, and returns the exit reason; `None` if the
     /// containers keep running for the next instance.
-    async fn follow(
+    async fn supervise(
         &self,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: &mut (impl FnMut() + Send),
     ) -> Option<ExitReason> {
         let Self { programs, context, .. } = *self;
         let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
+        // For a program, this channel tells the writer of its input that it is ready. Containers
+        // have no such writer.
         let (ready, _no_writer) = oneshot::channel();
         let start_timeout = programs.begin_start_timeout(context.instance.limits.start_ms);
         let mut supervisor = Supervisor::new(signals, ready, start_timeout);
@@ -222,7 +237,8 @@ impl RunningProject<'_> {
                 let reason = failure.unwrap_or(ExitReason::Exited { code: 0 });
                 self.stop(grace, reason, orders).await
             }
-            // The services that did start are stopped in order, because they may be databases.
+            // The start has failed. A stack is still stopped gracefully, because the services that
+            // did start may be databases.
             Verdict::Kill(ExitReason::NotStarted { error }) => {
                 let error = self.containers.describe_wait(context).unwrap_or(error);
                 let reason = ExitReason::NotStarted { error };
@@ -243,22 +259,26 @@ impl RunningProject<'_> {
         let drains: Vec<_> = services.iter_mut().map(RunningService::drain).collect();
         let _incomplete = timeout(DRAIN_TIMEOUT, join_all(drains)).await;
 
-        // The last line of the log explains an exit only if no other service writes there.
+        // If a single container exits early, the last line of the log may tell why. In a stack,
+        // that line could be from any service.
         if self.project.standalone && !supervisor.has_started() {
             return Some(classify_early_exit(reason, context.log));
         }
         Some(reason)
     }
 
-    /// Signals the start of the project, and a port that fails its checks; never returns.
+    /// Tells the supervisor when the project is ready, and later if a port fails its checks. Never
+    /// returns.
     async fn watch_ports(&self, signals: mpsc::Sender<Signal>) {
         let containers = self.containers;
 
-        // Compose files publish ports at which nothing listens, so only stated checks are made.
+        // Compose files often publish ports at which nothing listens. A stack's port is therefore
+        // only checked if the specification gives it a path to check.
         let mut ports = self.ports.clone();
         ports.retain(|port| self.project.standalone || port.local.has_path());
 
-        // A service that has become unhealthy since the start must not end the next instance.
+        // Readiness is awaited only once for a set of containers. Otherwise a service that has
+        // become unhealthy later would fail the start of an instance that merely attaches.
         if !containers.record().has_started {
             containers.until_all(|phase| phase.meets(ServiceCondition::Healthy)).await;
             tokio::select! {
@@ -279,12 +299,13 @@ impl RunningProject<'_> {
         }
     }
 
-    /// Confirms the end of all containers, and queues their removal. A stack whose engine does not
-    /// answer keeps its record.
+    /// Confirms that all containers have ended, and queues their removal. If the engine does not
+    /// answer, a stack keeps its record, so that the node can stop its containers later.
     async fn retire(&self, reason: &ExitReason) {
         let (programs, spec) = (self.programs, self.context.spec);
 
-        // A restarting engine gets time to end the containers before the last snapshot.
+        // The engine may be restarting. It is worth waiting for, so that no container writes during
+        // the last snapshot. An agent that has no state and cannot run here moves on without delay.
         let is_given_up = matches!(reason, ExitReason::CannotRun { .. }) && !spec.keeps_state();
         let patience = if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
         let deadline = Instant::now() + patience;
@@ -306,7 +327,7 @@ impl RunningProject<'_> {
         }
     }
 
-    /// Returns the log of a service, whose lines begin with its name unless it stands alone.
+    /// Returns the log of a service. In a stack, each line is prefixed with the service's name.
     fn log_of(&self, service: &str) -> InstanceLog {
         let log = self.context.log;
         if self.project.standalone { log.clone() } else { log.for_service(service) }

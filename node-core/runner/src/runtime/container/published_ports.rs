@@ -55,12 +55,12 @@ struct ReservedPorts {
     file: PathBuf,
     /// Ports of foreign containers, each with the time at which it was last seen.
     foreign: BTreeMap<u16, Instant>,
-    /// Stated ports of each foreign container, by id.
-    stated: BTreeMap<String, Vec<u16>>,
+    /// Ports that each foreign container publishes whenever it runs, by container id.
+    configured: BTreeMap<String, Vec<u16>>,
 }
 
 /// Keeps `ports` up to date with the ports that containers have, or will want at their next start;
-/// never returns. `home` is the folder of the node.
+/// never returns. `ports` is `None` until the first result. `home` is the node's data folder.
 pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u16>>>) {
     let file = home.join("container-ports.json");
     let text = fs::read(&file).await.unwrap_or_default();
@@ -83,7 +83,8 @@ pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u1
     }
 }
 
-/// Describes a running container outside the compose project `project` that has one of `numbers`.
+/// Looks for a running container that uses one of the port `numbers`, and does not belong to the
+/// compose project `project`. Returns a message about it.
 pub(crate) async fn describe_conflict(project: &str, numbers: &[u16]) -> Option<String> {
     let engine = Engine::find().await.ok()?;
     let containers: Vec<ListedPublisher> = engine.get("/containers/json").await.ok()?;
@@ -125,18 +126,19 @@ impl ReservedPorts {
     /// Returns the ports of all containers, and stores the foreign ports if they have changed.
     async fn scan(&mut self, engine: &Engine) -> Result<BTreeSet<u16>, EngineError> {
         let containers: Vec<ListedPublisher> = engine.containers(None).await?;
-        self.stated.retain(|id, _| containers.iter().any(|container| container.id == *id));
+        self.configured.retain(|id, _| containers.iter().any(|container| container.id == *id));
 
         let mut own = BTreeSet::new();
         for container in &containers {
-            // A parked container, which the adoption of a stack has set aside, is not foreign. It
-            // states the ports of that stack, which this node has to forward.
+            // A *parked* container is the stopped backup of one that Covey took over from Compose.
+            // It has the same ports as Covey's stack. If it counted as foreign, the gateway could
+            // not forward these ports while the stack runs on another computer.
             if container.label(NODE_LABEL).is_some() || container.label(PARKED_LABEL).is_some() {
                 own.extend(container.open_ports());
-            } else if !self.stated.contains_key(&container.id)
+            } else if !self.configured.contains_key(&container.id)
                 && let Ok(found) = engine.get(&format!("/containers/{}/json", container.id)).await
             {
-                self.stated.insert(container.id.clone(), stated_ports(&found));
+                self.configured.insert(container.id.clone(), configured_ports(&found));
             }
         }
 
@@ -152,9 +154,10 @@ impl ReservedPorts {
         Ok(foreign.union(&own).copied().collect())
     }
 
-    /// Refreshes and returns the foreign ports. A port in `own` has passed to an adopted stack.
+    /// Refreshes and returns the foreign ports. `own` has the ports of Covey's containers. These
+    /// stop being foreign at once, as when Covey has taken over a project from Compose.
     fn update(&mut self, own: &BTreeSet<u16>, now: Instant) -> BTreeSet<u16> {
-        self.foreign.extend(self.stated.values().flatten().map(|number| (*number, now)));
+        self.foreign.extend(self.configured.values().flatten().map(|number| (*number, now)));
         self.foreign.retain(|number, seen| !own.contains(number) && now < *seen + RETENTION);
         self.foreign.keys().copied().collect()
     }
@@ -182,7 +185,7 @@ impl ListedPublisher {
 }
 
 /// Returns the fixed TCP ports in the description of a container.
-fn stated_ports(description: &Value) -> Vec<u16> {
+fn configured_ports(description: &Value) -> Vec<u16> {
     let Some(Value::Object(ports)) = description.pointer("/HostConfig/PortBindings") else {
         return Vec::new();
     };
@@ -202,12 +205,12 @@ mod tests {
 
     #[test]
     fn port_of_a_removed_container_is_kept_for_a_day_unless_it_is_adopted() {
-        let stated = [("a".to_owned(), vec![80, 8_080])].into();
-        let mut ports = ReservedPorts { stated, ..ReservedPorts::default() };
+        let configured = [("a".to_owned(), vec![80, 8_080])].into();
+        let mut ports = ReservedPorts { configured, ..ReservedPorts::default() };
         let (none, now) = (BTreeSet::new(), Instant::now());
         ports.update(&none, now);
 
-        ports.stated.clear();
+        ports.configured.clear();
 
         assert_eq!(ports.update(&none, now + RETENTION / 2), [80, 8_080].into());
         assert_eq!(ports.update(&[80].into(), now + RETENTION / 2), [8_080].into());

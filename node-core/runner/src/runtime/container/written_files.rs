@@ -1,8 +1,9 @@
 //! Files that a container wrote outside of its volumes.
 //!
 //! These files would be lost with the container, so the clean-up copies them before it removes the
-//! container. They are taken from an export of the whole container. For a request of single paths,
-//! Docker would mount the volumes again, and create each folder of the computer that is missing.
+//! container. We export the whole container and pick the files out of the archive. Asking for
+//! single paths would have a side effect: Docker would mount the volumes again, and create every
+//! mounted host folder that is missing.
 
 use std::{
     collections::BTreeSet,
@@ -31,13 +32,13 @@ const TEMPORARY_PATHS: [&str; 7] =
 const TEMPORARY_NAMES: [&str; 2] = ["__pycache__", "docker-init"];
 /// Folders that count as changed in most containers, even without a new file.
 const TOUCHED_FOLDERS: [&str; 2] = ["/etc", "/tmp"];
-/// Timeout for one container: some gigabytes on an SD card.
+/// Timeout for copying one container's files, long enough for some gigabytes on an SD card.
 const COPY_TIMEOUT: Duration = Duration::from_hours(1);
 /// Maximum size of a list of changes in bytes: about half a million paths.
 const MAX_CHANGES_LEN: usize = 64 << 20;
 /// Bytes that are copied even to a disk that is almost full, so that containers do not pile up.
 const SMALL_COPY_SIZE: u64 = 1 << 20;
-/// Number of parts of an export that may wait for the disk.
+/// Number of downloaded pieces of the archive that may queue up while the disk is busy.
 const QUEUE_CAPACITY: usize = 8;
 
 /// Difference between a container and its image.
@@ -105,10 +106,11 @@ impl Engine {
             mounts.extend(paths.lines());
         }
 
-        Ok(select(&changes.unwrap_or_default(), &mounts))
+        Ok(files_worth_saving(&changes.unwrap_or_default(), &mounts))
     }
 
-    /// Sends the files of a container as a tar archive, until the receiver has enough.
+    /// Streams the container's files to `sender` as a tar archive. Stops early if the receiver is
+    /// dropped.
     async fn export(&self, id: &str, sender: mpsc::Sender<Bytes>) -> Result<(), EngineError> {
         let path = format!("/containers/{id}/export");
         let mut body = self.request(Method::GET, &path, None).await?.into_body();
@@ -134,8 +136,8 @@ impl Read for ExportReader {
     }
 }
 
-/// Returns the relative paths of the changes that may be files of a person.
-fn select(changes: &[PathChange], mounts: &[&str]) -> BTreeSet<PathBuf> {
+/// Picks the changed files that may be user data, and returns their paths without the leading `/`.
+fn files_worth_saving(changes: &[PathChange], mounts: &[&str]) -> BTreeSet<PathBuf> {
     const DELETED: u8 = 2;
 
     // The list does not say which paths are folders, but the parent of any other entry is a folder.
@@ -158,8 +160,10 @@ fn is_temporary(path: &Path) -> bool {
         || path.iter().any(|part| TEMPORARY_NAMES.iter().any(|name| part == *name))
 }
 
-/// Returns the bytes that `target` may take: the reserve of its disk stays free for snapshots.
+/// Returns how many bytes may be copied to `target`. A part of the disk, its *reserve*, has to stay
+/// free, so that snapshots still have room.
 fn max_size(target: &Path) -> u64 {
+    // If the free space is unknown, the copy is not limited.
     let (free, capacity) = volume::usable_room(target).unwrap_or((u64::MAX, 0));
     free.saturating_sub(volume::reserve(capacity)).max(SMALL_COPY_SIZE)
 }
@@ -173,6 +177,6 @@ mod tests {
         let paths = ["/app", "/app/data", "/app/db", "/app/__pycache__/a", "/etc", "/run/a.pid"];
         let changes = paths.map(|path| PathChange { path: path.into(), kind: 1 });
 
-        assert_eq!(select(&changes, &["/app/data"]), BTreeSet::from(["app/db".into()]));
+        assert_eq!(files_worth_saving(&changes, &["/app/data"]), BTreeSet::from(["app/db".into()]));
     }
 }

@@ -18,7 +18,8 @@ use crate::runtime::{
 };
 
 impl InstanceFolder {
-    /// Takes over the open folder of running containers. The error is the exit reason.
+    /// Takes over the folder that the running containers are using, and returns the `DataStart`
+    /// that the node chose. On failure, returns the reason with which the instance ends.
     pub(crate) async fn attach(
         &self,
         host: &HostInner,
@@ -47,14 +48,16 @@ impl InstanceFolder {
         host.report_data(&context.spec.name, DataOutcome::Done).await;
 
         self.log.get_or_init(|| context.log.clone());
-        // Clients of published ports have reached the containers without this instance.
+        // The containers were already running, so clients may have reached them through their
+        // published ports without us noticing.
         self.mark_served();
         self.opened.notify_one();
         Ok(start)
     }
 
-    /// Takes the snapshot to which a failed update returns, and marks later snapshots as part of
-    /// the update's trial. Does nothing if `start` has no trial, or that trial has already begun.
+    /// Begins the *trial* of an update: the first run of the new version, which is rolled back if
+    /// it fails. Takes the snapshot to roll back to, and marks later snapshots as part of the
+    /// trial. Does nothing if `start` has no trial, or if that trial has already begun.
     pub(crate) async fn begin_trial(
         &self,
         host: &HostInner,
@@ -62,13 +65,14 @@ impl InstanceFolder {
         start: DataStart,
     ) -> io::Result<()> {
         let name = &instance.name;
-        let begun = host.programs.folders.catalog(name).trial.map(|trial| trial.update);
-        if start.trial.is_none() || start.trial == begun {
+        let running_trial = host.programs.folders.catalog(name).trial.map(|trial| trial.update);
+        if start.trial.is_none() || start.trial == running_trial {
             return Ok(());
         }
 
         let _no_other_snapshot = self.has_ended.lock().await;
-        if !self.snapshot(host, instance).await? {
+        let is_saved = self.snapshot(host, instance).await?;
+        if !is_saved {
             return Err(io::Error::other("the stack is stopping"));
         }
 
@@ -78,7 +82,8 @@ impl InstanceFolder {
         Ok(())
     }
 
-    /// Ends the snapshots, and leaves the folder open.
+    /// Stops taking snapshots. The catalog still shows the folder as in use, because the containers
+    /// keep running.
     pub(crate) async fn detach(&self, host: &HostInner, instance: &Instance) {
         *self.has_ended.lock().await = true;
 

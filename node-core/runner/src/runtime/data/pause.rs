@@ -18,7 +18,7 @@ use crate::runtime::{
     workload::Workload,
 };
 
-/// Files of one instant, and the pause in which they were read.
+/// The folder's files as they were at a single instant, and the pause that this took.
 #[derive(Debug)]
 pub(super) struct PausedFiles {
     pub(super) files: SnapshotFiles,
@@ -26,7 +26,7 @@ pub(super) struct PausedFiles {
     pub(super) paused_for: Duration,
 }
 
-/// Reads the files of one instant, after a first pass has found `scanned`.
+/// Runs the second pass. `scanned` is the result of the first pass.
 ///
 /// In a stack, only the services whose files have changed are paused. If the files of the other
 /// services are the same before and during that pause, they belong to the same instant. Otherwise
@@ -37,6 +37,7 @@ pub(super) async fn read_instant(
     workload: &Workload,
     scanned: SnapshotFiles,
 ) -> io::Result<PausedFiles> {
+    // The parts of the data folder that the services mount. A program can only be paused whole.
     let paths = match workload {
         Workload::Containers(containers) => containers.data_paths(),
         Workload::Program(_) => BTreeSet::new(),
@@ -59,10 +60,11 @@ pub(super) async fn read_instant(
         }
     }
 
-    read_paused(host, instance, workload, &BTreeSet::new()).await
+    let no_idle_paths = BTreeSet::new();
+    read_paused(host, instance, workload, &no_idle_paths).await
 }
 
-/// Returns the `paths` at which two trees differ; all of them if that is unknown.
+/// Returns those of `paths` that differ between two scans, or all of them if that is unknown.
 async fn changed_paths(
     host: &HostInner,
     before: Option<ContentId>,
@@ -87,6 +89,7 @@ async fn read_paused(
     let name = instance.name.clone();
     let freeze = host.on_disk(move |folders| folders.freeze(&name));
 
+    // Commands started with `covey exec` can write to the folder too.
     let paused_commands = instance.execs.pause().await?;
     let frozen = match workload {
         Workload::Containers(containers) => {
@@ -109,6 +112,7 @@ async fn read_paused(
     drop(paused_commands);
     let paused_for = start.elapsed();
 
+    // The rest of the work no longer needs the pause.
     let name = instance.name.clone();
     let files = host.on_disk(move |folders| folders.store_frozen(&name, frozen)).await?;
     Ok(PausedFiles { files, paused_at, paused_for })

@@ -2,8 +2,11 @@
 //!
 //! The *original folders* are the user's own folders on the stack's home computer. If they are
 //! edited while the stack runs elsewhere, a person has to decide about the edits before the stack
-//! returns. After a crash, only the times of files tell edits from the last writes of the instance:
-//! a change within the *crash window* is attributed to the instance.
+//! returns.
+//!
+//! After a crash, the folders also differ from their snapshot because of the stack's own last
+//! writes. Only modification times can tell these from edits. The *crash window* is the time in
+//! which the stack may still have been writing, and changes within it count as the stack's own.
 
 use std::{
     fs::{self, File},
@@ -21,8 +24,8 @@ use super::DataFolders;
 
 /// Name of an empty file whose modification time is the end of the [`CrashWindow`].
 const WRITES_UNTIL: &str = "writes-until";
-/// How far the time of a file may lag behind a write through mapped memory, in milliseconds: twice
-/// the delay after which Linux writes dirty pages back.
+/// How much older a file's modification time can be than its last write through mapped memory, in
+/// milliseconds. This is twice the delay after which Linux writes dirty pages back.
 const MAPPED_TIME_LAG_MS: u64 = 60_000;
 
 impl DataFolders {
@@ -41,7 +44,7 @@ impl DataFolders {
         self.check_places_unused(name)
     }
 
-    /// Refuses a folder with edits about which no person has decided.
+    /// Fails if the folder has edits that the user has neither accepted nor discarded yet.
     pub(crate) fn check_unedited(&self, name: &Name) -> io::Result<()> {
         if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.has_edits) {
             return Err(io::Error::other(
@@ -51,16 +54,18 @@ impl DataFolders {
         Ok(())
     }
 
-    /// Records a capture of original folders that a person may have changed. Returns `false`, and
-    /// records nothing, for any other capture.
+    /// Handles a scan result (`capture`) that may contain edits to original folders.
+    ///
+    /// Returns `true` if it has recorded the capture. Returns `false` if the caller should record
+    /// it as an ordinary snapshot.
     pub(super) fn record_edits(&self, name: &Name, capture: &Capture) -> io::Result<bool> {
         let catalog = self.catalog(name);
         let (Some(folder), Some(parent)) = (&catalog.folder, catalog.folder_snapshot()) else {
             return Ok(false);
         };
 
-        let is_of_instance = folder.is_open() && capture.cause != SnapshotCause::Crashed;
-        if is_of_instance || !self.has_grants(name) {
+        let is_written_by_instance = folder.is_open() && capture.cause != SnapshotCause::Crashed;
+        if is_written_by_instance || !self.has_grants(name) {
             return Ok(false);
         }
 
@@ -72,19 +77,20 @@ impl DataFolders {
             }
 
             if !self.content.differs_in_modes(before, after).unwrap_or(false) {
-                // At most owners and times differ. Recording them would pass the metadata of
-                // outdated files on to an idle stack.
-                let unchanged = Capture { files: parent.files, ..*capture };
-                self.update(name, |catalog| catalog.capture(&unchanged))?;
+                // At most owners and times differ. These files are outdated, and their metadata
+                // must not spread to the stack on its current node. So record the previous files.
+                let same_as_parent = Capture { files: parent.files, ..*capture };
+                self.update(name, |catalog| catalog.capture(&same_as_parent))?;
                 return Ok(true);
             }
         }
 
-        // A folder that is still open was left by a crash, whose last writes are no edits.
+        // If the folder is still marked as open (in use), its instance has crashed. Changes within
+        // the crash window are then that instance's last writes, and not edits.
         let crash =
             if folder.is_open() { Some(self.crash_window(name, parent, capture)) } else { None };
         if let Some(window) = crash
-            && self.is_within(window, before, after).unwrap_or(false)
+            && self.changed_only_within(window, before, after).unwrap_or(false)
         {
             return Ok(false);
         }
@@ -113,13 +119,14 @@ impl DataFolders {
     }
 
     /// Returns `true` if all differences between two trees arose within `window`.
-    fn is_within(
+    fn changed_only_within(
         &self,
         window: CrashWindow,
         before: ContentId,
         after: ContentId,
     ) -> Result<bool, ContentError> {
-        // A file that is deleted or moved changes only the time of its folder.
+        // Deleting or moving a file changes only the time of its parent folder, which the diff
+        // below does not show. So first look at the latest time anywhere in the tree.
         let latest = self.content.last_modified(after)?;
         let has_later_change = latest.is_some_and(|at| at > window.until);
         if has_later_change && latest != self.content.last_modified(before)? {

@@ -9,15 +9,17 @@ use covey_types::{Name, agent::Catalog};
 
 use super::DataFolders;
 
-/// Number of links that a snapshot names. Snapshots go into node records, which must stay small.
+/// Maximum number of links listed per snapshot. The list is sent to other nodes as a part of this
+/// node's record, which must stay small.
 const MAX_LINKS: usize = 5;
 /// Number of characters that are kept of the path of a link.
 const MAX_PATH_LEN: usize = 80;
 
 impl DataFolders {
-    /// Lists the outward links in each snapshot that this node has taken since `old_catalog`.
+    /// Fills in `outward_links` for each snapshot that this node has taken since `old_catalog`.
     ///
-    /// Disks that are mounted within places are in no snapshot either, and come first in the list.
+    /// A disk that is mounted inside one of a stack's folders is left out of snapshots too. Such
+    /// mount points are listed first.
     pub(super) fn name_links(&self, name: &Name, old_catalog: &Catalog, catalog: &mut Catalog) {
         let agent_entry = self.agent_entry(name);
         let mut search = agent_entry.links.lock();
@@ -31,7 +33,7 @@ impl DataFolders {
                 Ok(links) => {
                     let paths = [self.inner_mounts(name), links].concat();
                     snapshot.outward_links =
-                        paths.iter().take(MAX_LINKS).map(|path| label(path)).collect();
+                        paths.iter().take(MAX_LINKS).map(|path| short_label(path)).collect();
                 }
                 Err(error) => {
                     tracing::warn!(agent = %name, %error, "cannot list the links of a snapshot");
@@ -42,6 +44,6 @@ impl DataFolders {
 }
 
 /// Returns a short and printable form of a path.
-fn label(path: &Path) -> String {
+fn short_label(path: &Path) -> String {
     path.to_string_lossy().replace(char::is_control, "?").chars().take(MAX_PATH_LEN).collect()
 }

@@ -1,8 +1,12 @@
 //! Places: folders, files and engine volumes of this computer that are parts of a data folder.
 //!
 //! Places let a stack keep its data where its compose file says, outside of the node's own folder.
-//! A place needs a *grant*, which only a request on this computer makes. A specification selects
-//! among the grants, and a snapshot only fills them. No place is ever renamed, deleted or emptied.
+//! For example, the bind mount `/srv/app/db` is a place: its files stay there, but snapshots show
+//! them as a subfolder of the data folder.
+//!
+//! The node uses a place only with a *grant*, a permission that has to be requested on this very
+//! computer. Specifications and snapshots can come from other nodes, so neither can add a grant.
+//! No place is ever renamed, deleted or emptied.
 //!
 //! A new grant is *offered*. It becomes *active* with the first start that mounts its place, and
 //! *dormant* with a start that no longer does.
@@ -38,8 +42,11 @@ use super::DataFolders;
 
 /// Name of the [`PlaceRecord`] in the directory of its agent.
 const RECORD: &str = "places.json";
-/// Name of the file with the stamps of the last scans, by which a scan recognizes unchanged files.
+/// Name of the file in which a scan notes file metadata, so that the next scan can skip unchanged
+/// files.
 pub(super) const STAMPS: &str = "stamps";
+/// Limit for `probe` that examines only the path itself, and counts no files below it.
+const COUNT_NO_FILES: u64 = 0;
 
 /// Function that fails if a running container can write to one of the paths. Blocks.
 pub(crate) type ContainerCheck = fn(&[PathBuf]) -> io::Result<()>;
@@ -74,15 +81,16 @@ type Grants = BTreeMap<String, PlaceGrant>;
 struct PlaceRecord {
     /// Grants that become active at the next start that mounts their places.
     offered: Grants,
-    /// Data set of the offered grants; `None` until the request that made them has ended.
+    /// Id of the data that the offered grants are for; `None` until the request that made them has
+    /// ended. A stack that is removed and created again gets a new id, and inherits no grants.
     offered_set: Option<DataSetId>,
-    /// Data set of the active and dormant grants.
+    /// Id of the data that the active and dormant grants are for.
     set: Option<DataSetId>,
     /// Grants of the places that are now parts of the data folder.
     active: Grants,
-    /// Former parts, which an earlier version of the stack would use again.
+    /// Grants of places that are no longer mounted. A rollback of the stack would need them again.
     dormant: Grants,
-    /// Write to the places that has begun, and not ended.
+    /// Set while a snapshot is being written to the places, so that a crash can be undone.
     intent: Option<WriteIntent>,
     /// Places that have yet to get their files from the snapshot of the data folder.
     #[serde(default)]
@@ -115,10 +123,10 @@ impl PlaceGrant {
 
     /// Describes the path of the place; fails if it leads through a link, or to another disk.
     fn probe(&self, files: &OutsideFiles) -> io::Result<PathProbe> {
-        // The node triggers any automount itself, because the probe may run in the proxy's
-        // container, and an automounter serves only processes of its own mount namespace.
+        // Touch the path, in case its disk is mounted on demand. The probe cannot trigger that when
+        // it runs in the proxy's container, because an automounter serves only its own namespace.
         let _ = fs::metadata(self.path.join("."));
-        let probe = files.probe(&self.path, 0)?;
+        let probe = files.probe(&self.path, COUNT_NO_FILES)?;
 
         self.check_path(&probe)?;
         self.disk.check(&DiskIdentity::of(&probe, &MountTable::read()), &self.path)?;
@@ -132,7 +140,7 @@ impl PlaceGrant {
         }
 
         Err(io::Error::other(format!(
-            "the mount of {} now leads to {}, and Covey doesn't follow new links. Put the files \
+            "the mount of {} now points to {}, and Covey doesn't follow new links. Put the files \
              back, or write the new path into the compose file and apply it",
             self.path.display(),
             probe.path.display()
@@ -176,7 +184,7 @@ impl DataFolders {
         }
     }
 
-    /// Returns the paths in the data folder that lie in place, or did so under an earlier version.
+    /// Returns the paths within the data folder of all active and dormant places.
     pub(crate) fn granted_paths(&self, name: &Name) -> io::Result<Vec<String>> {
         let record = self.place_record(name)?;
         Ok(record.active.into_keys().chain(record.dormant.into_keys()).collect())
@@ -187,8 +195,8 @@ impl DataFolders {
         self.locate(&self.place_record(name)?.active)
     }
 
-    /// Runs an operation with the rights of the node. After a denial, runs it again through the
-    /// proxy, which may access the files of other users.
+    /// Runs an operation on files outside of the node's folder. If permission is denied, runs it
+    /// again through the *proxy*, a helper container that may access the files of other users.
     pub(crate) fn reach<T>(
         &self,
         operation: impl Fn(&OutsideFiles) -> io::Result<T>,
@@ -217,7 +225,7 @@ impl DataFolders {
         Ok(())
     }
 
-    /// Returns the mount points of other file systems within the places, which no snapshot has.
+    /// Returns the mount points of other file systems within the places. Snapshots skip these.
     pub(super) fn inner_mounts(&self, name: &Name) -> Vec<PathBuf> {
         let grants = self.grants(name).unwrap_or_default();
 
@@ -231,6 +239,7 @@ impl DataFolders {
         points
     }
 
+    /// Fails if a running container can write to one of the writable `places`.
     fn check_no_container(&self, places: &[OutsidePlace]) -> io::Result<()> {
         let paths: Vec<PathBuf> = places
             .iter()
@@ -279,6 +288,7 @@ impl DataFolders {
         }
 
         let path = self.agent_path(name);
+        // The first record may come before the agent has a directory.
         if former == PlaceRecord::default() {
             folder::create_private(&path)?;
             self.sync_root()?;
@@ -291,7 +301,8 @@ impl DataFolders {
     }
 }
 
-/// Creates the parent folders of the places in `data_folder`, which the tree of a snapshot needs.
+/// Creates the parent folders of the places in `data_folder`. A scan inserts each place at its path
+/// in the snapshot, and needs the parent to exist for that.
 fn create_parents(data_folder: &Path, grants: &Grants) -> io::Result<()> {
     for parent in grants.keys().filter_map(|key| Path::new(key).parent()) {
         let parent = data_folder.join(parent);
@@ -303,7 +314,7 @@ fn create_parents(data_folder: &Path, grants: &Grants) -> io::Result<()> {
     Ok(())
 }
 
-/// Marks a moment at which tests cut the power.
+/// Marks a point at which tests simulate a power failure. Does nothing outside of tests.
 pub(super) fn crash_point() {
     #[cfg(all(test, target_os = "linux"))]
     tests::cut_power_if_due();

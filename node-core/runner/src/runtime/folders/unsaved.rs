@@ -1,8 +1,11 @@
 //! Files of a data folder that are in no snapshot: excluded files, pipes and devices.
 //!
-//! These files would be lost when the folder is replaced or retired. They therefore move to a
-//! *stash* first: a folder in the agent's directory, one for each data set. Each start moves them
-//! back. A stash that contains files is deleted only at a person's request.
+//! These files would be lost when the folder is replaced or given up. They therefore move to a
+//! *stash* first, a folder in the agent's directory, and each start moves them back. A stash that
+//! contains files is deleted only at a person's request.
+//!
+//! A stash is named after the agent's `DataSetId`, so that a later agent of the same name does not
+//! get its files. A *detached* stash has a random name instead, and is never moved back.
 
 use std::{
     fs, io,
@@ -33,8 +36,8 @@ impl DataFolders {
         let patterns = [&catalog.exclude[..], next_exclude].concat();
         let selection = FileSelection::Unsaved(patterns.clone());
 
-        // A file cannot move if the stash already has its path. The stash is then set aside, so
-        // that the second round begins with an empty stash.
+        // A file cannot move if the stash already has a file at the same path. We then detach the
+        // stash, and try once more with an empty one.
         for _round in 0..2 {
             folder::create_private(&stash)?;
             folder::sync(&self.agent_path(name))?;
@@ -82,7 +85,8 @@ impl DataFolders {
             return Err(io::Error::other("the agent still runs there"));
         }
 
-        self.stash_unsaved(name, &[])
+        let no_extra_patterns = &[];
+        self.stash_unsaved(name, no_extra_patterns)
     }
 
     /// Lists the stashes of an agent.
@@ -106,7 +110,8 @@ impl DataFolders {
         stashes
     }
 
-    /// Puts the files of a leftover into the content store.
+    /// Copies a leftover into the content store. A leftover is a folder that is kept for the user
+    /// to look at, such as a stash.
     pub(crate) fn store_leftover(&self, leftover: &Leftover) -> io::Result<ContentId> {
         // The files of a stash may belong to other users, so they are read through the proxy.
         let proxy = match leftover.stash_owner() {
@@ -125,8 +130,8 @@ impl DataFolders {
         self.record_stashes(name, &[])
     }
 
-    /// Adds the `patterns` of stashed files to the catalog. If no stash is left, clears the
-    /// catalog's patterns instead.
+    /// Updates the catalog's list of the exclude patterns that have stashed files. Adds `patterns`
+    /// (empty if nothing new was stashed), or clears the list if no stash is left.
     fn record_stashes(&self, name: &Name, patterns: &[String]) -> io::Result<()> {
         if self.stashes(name).is_empty() {
             self.update(name, |catalog| catalog.stashed.clear())?;

@@ -1,10 +1,12 @@
 //! Approval of tool calls by people.
 //!
-//! The host checks each call on its way to the server, so the check holds for assistants, messages
-//! and tasks alike. An approval is valid for a single call with the arguments that the person saw.
+//! An agent's specification can name tools that may run only after a person has agreed. The host
+//! checks each call just before it reaches the MCP server, so no kind of caller can bypass the
+//! check. An approval is valid for a single call with the arguments that the person saw.
 //!
-//! Many clients give up after a minute, and people take longer. The question of a cancelled call
-//! therefore stays open, and the next equal call takes over its answer.
+//! Many clients give up after a minute, and people often take longer to answer. When a call is
+//! cancelled, its question therefore stays open as *unclaimed*. If the client repeats the same
+//! call, that call claims the question, and gets its answer.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -31,9 +33,10 @@ const ANSWER_TIMEOUT_MS: u64 = 10 * 60_000;
 /// Time after a question in which a repeated call may use its answer. It is longer than
 /// `ANSWER_TIMEOUT_MS`, so that an approval at the last moment can still be used.
 const ANSWER_LIFETIME: Duration = Duration::from_mins(15);
-/// Interval of the progress notifications, with which some clients keep waiting.
+/// Interval of our progress notifications. Some clients keep waiting as long as they receive them.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
-/// Step of the reported progress. Progress must increase, and the server reports its own later.
+/// Amount by which each notification raises the progress. MCP requires the value to increase. The
+/// step is tiny, so that the values which the server reports after the approval are still higher.
 const PROGRESS_STEP: f64 = 1e-6;
 
 /// Approvals for the tools of one server.
@@ -55,8 +58,8 @@ struct PendingApproval {
     answer: Task<Result<Option<String>, String>>,
 }
 
-/// Guard for the question of a waiting call. If the call is cancelled, dropping the guard puts the
-/// question among the unclaimed questions.
+/// Holds the question while a call waits for its answer. If the call is cancelled, dropping this
+/// value moves the question to `Approvals::unclaimed`.
 struct ApprovalClaim<'a> {
     approvals: &'a Approvals,
     pending: Option<PendingApproval>,
@@ -84,7 +87,7 @@ impl Approvals {
         let token = mcp::meta(&params).ok().and_then(|mut meta| meta.remove("progressToken"));
 
         let mut claim = ApprovalClaim { approvals: self, pending: None };
-        let pending = claim.pending.insert(self.claim(node, question));
+        let pending = claim.pending.insert(self.claim_or_ask(node, question));
 
         let mut progress = 0.0;
         let answer = loop {
@@ -122,8 +125,8 @@ impl Approvals {
         let mut shown = params.clone();
         shown.retain(|key, _| key != "name" && key != mcp::META);
         let details = match shown.get("arguments") {
-            Some(arguments) if shown.len() == 1 => visible(arguments.get()),
-            _ => visible(mcp::encode(&shown).get()),
+            Some(arguments) if shown.len() == 1 => escape_invisible(arguments.get()),
+            _ => escape_invisible(mcp::encode(&shown).get()),
         };
 
         if details.len() > QuestionPlan::MAX_DETAILS_BYTES {
@@ -143,8 +146,8 @@ impl Approvals {
         }))
     }
 
-    /// Takes the unclaimed question about an equal call, or asks a new question.
-    fn claim(&self, node: &Arc<dyn NodeApi>, question: HostQuestion) -> PendingApproval {
+    /// Takes over the unclaimed question about an identical call, or else asks a new question.
+    fn claim_or_ask(&self, node: &Arc<dyn NodeApi>, question: HostQuestion) -> PendingApproval {
         let mut unclaimed = self.unclaimed.lock();
         unclaimed.retain(|pending| pending.asked.elapsed() < ANSWER_LIFETIME);
 
@@ -177,7 +180,8 @@ impl Drop for ApprovalClaim<'_> {
 
 /// Returns the name of the tool that a call runs; `None` if it is missing or ambiguous.
 fn tool_name(params: &Members) -> Option<String> {
-    // Some JSON parsers ignore case, so the server could run `Name` after `name` was checked.
+    // Some JSON parsers ignore the case of keys. Given `{"name":"read","Name":"delete"}`, we would
+    // check `read` while the server runs `delete`.
     let name_count = params.keys().filter(|key| key.eq_ignore_ascii_case("name")).count();
     if name_count != 1 {
         return None;
@@ -201,8 +205,9 @@ pub(super) fn refusal(reason: &str) -> Bytes {
     json!({ "content": [part], "isError": true }).to_string().into()
 }
 
-/// Escapes the characters that a screen hides, or that reorder the text around them.
-fn visible(text: &str) -> String {
+/// Escapes characters that are invisible or that reorder the text around them, so that a caller
+/// cannot disguise the arguments that the person approves.
+fn escape_invisible(text: &str) -> String {
     let mut result = String::with_capacity(text.len());
     for character in text.chars() {
         if character.is_ascii_graphic() {
@@ -257,7 +262,7 @@ mod tests {
             details(r#"{"name":"delete","arguments":1,"Arguments":2}"#).unwrap(),
             r#"{"Arguments":2,"arguments":1}"#
         );
-        assert_eq!(visible("é \u{202e}\"a\""), r#"é \u{202e}"a""#);
+        assert_eq!(escape_invisible("é \u{202e}\"a\""), r#"é \u{202e}"a""#);
     }
 
     fn approvals() -> Approvals {

@@ -47,6 +47,8 @@ const PATH: &str = "/mcp";
 /// Timeout for opening a session, for listing the schemas of all tools, and for posting a message
 /// that has no result. These are quick, because the server is running already.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
+/// Id of the requests that the node makes itself, such as `initialize`. Clients' ids start at 1.
+const OWN_REQUEST_ID: u64 = 0;
 
 const REVISION_HEADER: HeaderName = HeaderName::from_static("mcp-protocol-version");
 const SESSION_HEADER: HeaderName = HeaderName::from_static("mcp-session-id");
@@ -65,7 +67,7 @@ pub(crate) enum HttpTarget {
 pub(super) struct HttpSession {
     /// Locked while a session is being opened, so that concurrent requests share that session.
     open: Mutex<Option<Arc<OpenSession>>>,
-    /// Id of the latest request of a client. The node's own requests all have the id 0.
+    /// Id of the latest request that was sent for a client.
     last_id: AtomicU64,
 }
 
@@ -73,7 +75,7 @@ pub(super) struct HttpSession {
 #[derive(Clone, Debug)]
 struct OpenSession {
     target: HttpTarget,
-    /// Description of the server.
+    /// The server's response to `initialize` or `server/discover`, as JSON.
     description: Bytes,
     lifecycle: McpLifecycle,
     /// Negotiated protocol revision; `None` until `initialize` has completed.
@@ -118,6 +120,9 @@ struct ListedTool {
     name: String,
     input_schema: Box<RawValue>,
 }
+
+/// JSON text of one message.
+type MessageText = Vec<u8>;
 
 /// Decoder for the body of a response, which is either a single message or a stream of server-sent
 /// events.
@@ -177,6 +182,7 @@ impl HttpSession {
             // The server has forgotten the session and has not handled the request, so a retry in a
             // new session is safe.
             tracing::debug!("MCP server has lost the session; opening a new one");
+            // Discard the lost session, unless another request has already replaced it.
             self.open.lock().await.take_if(|current| Arc::ptr_eq(current, &in_flight.session));
             in_flight.session = self.open(target).await?;
             (response, token) = in_flight.session.send(method, params, id).await?;
@@ -216,8 +222,10 @@ impl OpenSession {
         };
 
         let discovery = async {
-            let (response, _) = stateless.send("server/discover", b"", 0).await?;
-            stateless.read(response, 0, None).await
+            let no_params = b"";
+            let (response, _) =
+                stateless.send("server/discover", no_params, OWN_REQUEST_ID).await?;
+            stateless.read(response, OWN_REQUEST_ID, None).await
         };
         if let Ok(Ok(description)) = timeout(OPEN_TIMEOUT, discovery).await {
             return Ok(Self { description, ..stateless });
@@ -237,9 +245,10 @@ impl OpenSession {
         let params =
             json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
 
-        let (response, _) = self.send("initialize", params.to_string().as_bytes(), 0).await?;
+        let (response, _) =
+            self.send("initialize", params.to_string().as_bytes(), OWN_REQUEST_ID).await?;
         let id = response.headers().get(SESSION_HEADER).cloned();
-        let description = self.read(response, 0, None).await?;
+        let description = self.read(response, OWN_REQUEST_ID, None).await?;
 
         let Initialized { protocol_version } =
             serde_json::from_slice(&description).map_err(|error| {
@@ -259,8 +268,9 @@ impl OpenSession {
 
         for _ in 0..mcp::MAX_PAGES {
             let encoded_params = mcp::encode(&params);
-            let (response, _) = self.send("tools/list", encoded_params.get().as_bytes(), 0).await?;
-            let page = self.read(response, 0, None).await?;
+            let (response, _) =
+                self.send("tools/list", encoded_params.get().as_bytes(), OWN_REQUEST_ID).await?;
+            let page = self.read(response, OWN_REQUEST_ID, None).await?;
             let ToolPage { tools, next_cursor } = serde_json::from_slice(&page)
                 .map_err(|error| failure(&format!("the server has no list of tools: {error}")))?;
             schemas.extend(tools.into_iter().map(|tool| (tool.name, tool.input_schema)));
@@ -277,8 +287,8 @@ impl OpenSession {
         self.id.is_some() && matches!(status, StatusCode::NOT_FOUND | StatusCode::BAD_REQUEST)
     }
 
-    /// Sends a request. Returns the response as soon as its head has arrived, and the client's
-    /// progress token.
+    /// Sends a request, and returns the response as soon as its headers have arrived. Also returns
+    /// the progress token that the client has put into `params`, if any.
     async fn send(
         &self,
         method: &str,
@@ -350,7 +360,7 @@ impl OpenSession {
     }
 
     /// Reads the messages in an HTTP response until the result of the request `id` arrives, and
-    /// forwards the progress notifications for that request.
+    /// forwards its progress notifications to `progress`, if a client has asked for them.
     async fn read(
         &self,
         response: Response<Body>,
@@ -474,7 +484,7 @@ fn connection_lost(error: impl std::fmt::Display) -> NodeApiError {
 impl ResponseMessages {
     /// Adds the next bytes of the body, and returns the messages that are now complete. Line breaks
     /// within a message become spaces, because each message is forwarded to the client as one line.
-    pub(crate) fn add(&mut self, bytes: &[u8]) -> Result<Vec<Vec<u8>>, NodeApiError> {
+    pub(crate) fn add(&mut self, bytes: &[u8]) -> Result<Vec<MessageText>, NodeApiError> {
         let mut messages = Vec::new();
         for byte in bytes {
             match byte {

@@ -1,9 +1,10 @@
 //! Remote MCP servers: endpoints at a URL, with a key from a secret or with a sign-in by OAuth.
 //!
 //! A request that finds its token expired or refused sets `RemoteAccess::Renewing`, and waits. The
-//! task of the instance then renews the token, or asks a person to sign in. Because only that task
-//! changes tokens, a cancelled request never loses a refresh token, which many servers accept only
-//! once.
+//! instance's task then renews the token, or asks a person to sign in.
+//!
+//! Requests never renew a token themselves. Many servers accept each refresh token only once, so a
+//! request that was cancelled in the middle of a renewal would lose the sign-in.
 
 use std::{future::pending, sync::Arc, time::Duration};
 
@@ -46,9 +47,10 @@ const START_ATTEMPTS: u32 = 3;
 /// Pause after a failed attempt, and between two renewals. A server that refuses every token
 /// would otherwise cause a busy loop.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
-/// Time for which a request waits for a new token: the pause, and a request for the token.
+/// How long a request waits for a new token: enough for `RETRY_INTERVAL` plus the renewal itself.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(30);
-/// Time for a sign-in in milliseconds. A new question follows, so a shorter time would nag.
+/// How long a person has to sign in, in milliseconds. After that they are asked again, so a shorter
+/// time would nag.
 const SIGN_IN_TIMEOUT_MS: u64 = 24 * 3_600_000;
 
 /// MCP server at a URL.
@@ -69,7 +71,8 @@ pub(crate) struct RemoteServer {
 enum RemoteAccess {
     /// Requests are sent, with the access token if there is any.
     Open { token: Option<SecretValue>, expires: Option<Wall> },
-    /// Requests wait for a new token. `challenge` is the header of the refusal, or empty.
+    /// Requests wait for a new token. `challenge` is the `WWW-Authenticate` header of the server's
+    /// 401 response, or empty if there was none.
     Renewing { challenge: String },
     /// Requests fail until a person has signed in.
     SigningIn,
@@ -85,12 +88,12 @@ impl RemoteServer {
             key: spec.secrets.first().cloned(),
             header: spec.mcp.as_ref().and_then(|options| options.header.clone()),
             node,
-            access: watch::Sender::new(RemoteAccess::with(None)),
+            access: watch::Sender::new(RemoteAccess::open_with(None)),
         }
     }
 
     /// Keeps the credentials valid until an order ends the instance, or the server is unusable.
-    /// Calls `on_started` once the server answers, or waits for a sign-in.
+    /// Calls `on_started` once the server answers, even if it only answers that we must sign in.
     pub(crate) async fn run_to_end(
         &self,
         server: &McpServer,
@@ -107,7 +110,7 @@ impl RemoteServer {
             None => self.node.sign_in(self.agent.clone()).await,
         };
         let tokens = stored.and_then(|stored| OauthTokens::decode(&stored, &self.url));
-        self.access.send_replace(RemoteAccess::with(tokens.as_ref()));
+        self.access.send_replace(RemoteAccess::open_with(tokens.as_ref()));
 
         let start = async {
             if let Err(error) = self.reach(server, instance).await {
@@ -120,7 +123,7 @@ impl RemoteServer {
         };
         let reason = tokio::select! {
             reason = start => reason,
-            error = self.maintain(tokens, &note) => ExitReason::CannotRun { error },
+            error = self.keep_tokens_fresh(tokens, &note) => ExitReason::CannotRun { error },
             order = orders.recv() => ended_by(order),
         };
 
@@ -151,7 +154,8 @@ impl RemoteServer {
                 Some(value) => value.to_str().unwrap_or_default(),
                 None => "",
             };
-            // Another request may already have had the refused token replaced.
+            // Ask for a renewal only if the refused token is still the current one. Another request
+            // may have triggered a renewal already.
             self.renew_if(challenge, |current, _| current == token.as_ref());
         }
 
@@ -175,15 +179,17 @@ impl RemoteServer {
         }
     }
 
-    /// Returns the access token, after its renewal if that is due.
+    /// Returns the access token, and first waits for its renewal if it has expired. Returns `None`
+    /// if we have not signed in.
     async fn token(&self) -> Result<Option<SecretValue>, NodeApiError> {
-        self.renew_if("", |_, expires| expires.is_some_and(|end| end <= clock::wall()));
+        let no_challenge = "";
+        self.renew_if(no_challenge, |_, expires| expires.is_some_and(|end| end <= clock::wall()));
 
         let settled = self.wait_for(|access| !matches!(access, RemoteAccess::Renewing { .. }));
         match timeout(RENEWAL_TIMEOUT, settled).await {
             Ok(RemoteAccess::Open { token, .. }) => Ok(token),
             Ok(RemoteAccess::SigningIn) => Err(failure(&format!(
-                "{} waits for a person to sign in: the question is on the page Home of Covey",
+                "{} waits for a person to sign in: the question is on Covey's Home page",
                 self.agent
             ))),
             Ok(RemoteAccess::Failed { reason }) => Err(failure(&reason)),
@@ -220,7 +226,7 @@ impl RemoteServer {
         Ok(Some((name, value)))
     }
 
-    /// Requests a renewal if `is_stale` holds for the present access token and its expiry.
+    /// Requests a renewal if `is_stale` returns `true` for the current access token and its expiry.
     fn renew_if(
         &self,
         challenge: &str,
@@ -250,7 +256,7 @@ impl RemoteServer {
 
     /// Gets new tokens whenever requests need them. Returns the reason once the server is unusable.
     /// `note` writes a line to the agent's log.
-    async fn maintain(
+    async fn keep_tokens_fresh(
         &self,
         mut tokens: Option<OauthTokens>,
         note: &(impl Fn(String) + Sync),
@@ -275,7 +281,7 @@ impl RemoteServer {
                         note(format!("the sign-in lasts only until the next start: {error}"));
                     }
 
-                    self.access.send_replace(RemoteAccess::with(Some(&new_tokens)));
+                    self.access.send_replace(RemoteAccess::open_with(Some(&new_tokens)));
                     tokens = Some(new_tokens);
                     sleep(RETRY_INTERVAL).await;
                 }
@@ -288,7 +294,7 @@ impl RemoteServer {
                     sleep(RETRY_INTERVAL).await;
 
                     // With the old tokens back, the next request triggers another attempt.
-                    self.access.send_replace(RemoteAccess::with(tokens.as_ref()));
+                    self.access.send_replace(RemoteAccess::open_with(tokens.as_ref()));
                 }
             }
         }
@@ -362,7 +368,7 @@ impl RemoteServer {
 
 impl RemoteAccess {
     /// Returns the state in which requests are sent, with the access token of `tokens` if given.
-    fn with(tokens: Option<&OauthTokens>) -> Self {
+    fn open_with(tokens: Option<&OauthTokens>) -> Self {
         Self::Open {
             token: tokens.map(|tokens| tokens.access.clone()),
             expires: tokens.and_then(|tokens| tokens.expires),
@@ -397,7 +403,7 @@ mod tests {
 
         assert_eq!(status(&with_header).await, Ok(200));
         let reason = tokio::select! {
-            reason = with_bearer.maintain(None, &drop::<String>) => reason,
+            reason = with_bearer.keep_tokens_fresh(None, &drop::<String>) => reason,
             result = status(&with_bearer) => panic!("{result:?}"),
         };
         assert!(reason.ends_with("change the secret KEY"), "{reason}");
@@ -418,14 +424,14 @@ mod tests {
             first.wait_for(|access| matches!(access, RemoteAccess::Open { .. })).await;
         };
         tokio::select! {
-            reason = first.maintain(None, &drop::<String>) => panic!("{reason}"),
+            reason = first.keep_tokens_fresh(None, &drop::<String>) => panic!("{reason}"),
             () = sign_in => {}
         }
         let stored = || node.tokens.lock().clone().unwrap();
         assert!(OauthTokens::decode(&stored(), "https://other.example/mcp").is_none());
 
         let result = tokio::select! {
-            reason = restarted.maintain(OauthTokens::decode(&stored(), &url), &drop::<String>) => {
+            reason = restarted.keep_tokens_fresh(OauthTokens::decode(&stored(), &url), &drop::<String>) => {
                 panic!("{reason}")
             }
             result = status(&restarted) => result,

@@ -41,8 +41,9 @@ pub(super) struct StdioSession(Mutex<StdioState>);
 
 #[derive(Debug, Default)]
 struct StdioState {
-    /// Description of the server; `None` until the session is open.
+    /// The server's response to `initialize` or `server/discover`; `None` until it has arrived.
     description: Option<Bytes>,
+    /// Whether the server keeps a session or is stateless. We assume a session until it refuses.
     lifecycle: McpLifecycle,
     last_id: u64,
     requests: BTreeMap<u64, OpenRequest>,
@@ -156,7 +157,8 @@ fn initialize() -> Vec<u8> {
 
 impl StdioSession {
     /// Handles the response to `initialize`. A stateless server refuses that request, and then gets
-    /// `server/discover`, whose response is handled here too.
+    /// `server/discover`, whose response is handled here too. Returns the signal for the instance's
+    /// supervisor, once it is clear whether the server has started.
     fn open(&self, mailbox: &Mailbox, result: Result<Bytes, LocalCallError>) -> Option<Signal> {
         let mut state = self.0.lock();
         if state.description.is_some() {
@@ -175,13 +177,15 @@ impl StdioSession {
             }
             (Err(_), McpLifecycle::Session) => {
                 state.lifecycle = McpLifecycle::Stateless;
-                let (params, _) = mcp::for_server(b"", state.lifecycle, 0).ok()?;
+                let no_params = b"";
+                let (params, _) =
+                    mcp::for_server(no_params, state.lifecycle, json_rpc::INITIALIZE).ok()?;
                 let line = json_rpc::begin("server/discover", params.as_bytes());
                 mailbox.send_line(json_rpc::finish(line, json_rpc::INITIALIZE));
                 None
             }
             (Err(error), McpLifecycle::Stateless) => {
-                let error = format!("it is no MCP server of a known revision: {error}");
+                let error = format!("it is not an MCP server of a known revision: {error}");
                 Some(Signal::Failed(ExitReason::NotStarted { error }))
             }
         }

@@ -5,8 +5,12 @@
 //! long as the host.
 //!
 //! The thread also talks to the *guard*, a helper process that kills programs and containers when
-//! the node dies or their lease ends. The guard reads one line for each change: `+GROUP [UNTIL]`,
-//! `-GROUP` or `@CONTAINER [SOCKET]`.
+//! the node dies or their lease ends. A *lease* is the time for which an agent that must never run
+//! twice may run on this node. The guard reads one line for each change:
+//!
+//! - `+GROUP [UNTIL]` watches a process group, or extends its lease.
+//! - `-GROUP` forgets a process group.
+//! - `@CONTAINER SOCKET` watches a container, and `@CONTAINER` alone forgets it.
 
 use std::{
     collections::BTreeMap,
@@ -63,7 +67,7 @@ struct GuardWatch {
     guard: Option<RunningGuard>,
     /// End of the lease of each process group, by group id; `None` if unlimited.
     groups: BTreeMap<u32, Option<Duration>>,
-    /// Sockets of the engines, by the names of the containers.
+    /// Watched containers by name, each with the socket of its engine.
     containers: BTreeMap<String, PathBuf>,
 }
 
@@ -158,12 +162,17 @@ impl GuardWatch {
         let child = command.spawn()?;
         if let Some(group) = child.id() {
             self.groups.insert(group, until);
-            self.write_line(&guard_line(group, until))?;
+            if let Err(error) = self.write_line(&guard_line(group, until)) {
+                // Dropping the child kills it, and another process may then get its id.
+                self.groups.remove(&group);
+                return Err(error);
+            }
         }
 
         Ok(child)
     }
 
+    /// Moves the time at which the guard kills a process group.
     fn extend_lease(&mut self, group: u32, until: Duration) {
         // Ignore a group that has ended, because its id may now belong to another process.
         if let Some(lease_end) = self.groups.get_mut(&group) {

@@ -37,7 +37,7 @@ use crate::process_guard::{
     mark_of,
 };
 
-/// Stopped processes outside of the group of their program; they continue on drop.
+/// Ids of the stopped processes that are outside of their program's group. They resume on drop.
 #[derive(Debug, Default)]
 pub(crate) struct StoppedProcesses(BTreeSet<i32>);
 
@@ -82,12 +82,12 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 /// sooner.
 const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
-/// Stops the processes that a stopped `group` has started in other groups. Returns once they and
-/// the group are paused.
+/// Stops the descendants of `group` that are in other groups. The caller has already signalled
+/// `group` itself. Returns once the whole family is paused.
 pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
     let stopping = task::spawn_blocking(move || -> io::Result<StoppedProcesses> {
         let mut processes = StoppedProcesses::default();
-        processes.add_all(group)?;
+        processes.stop_descendants(group)?;
         Ok(processes)
     });
     stopping.await.map_err(io::Error::other)?
@@ -95,8 +95,8 @@ pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
 
 /// Stopped process group with its descendants; all continue on drop.
 ///
-/// A shell moves a child that it sees stopped to the background. The group of the shell therefore
-/// stops first and continues last.
+/// The group may be an interactive shell. If the shell saw its child stop, it would treat that like
+/// Ctrl-Z and put the child in the background. So the group stops first and continues last.
 #[derive(Debug)]
 pub(crate) struct StoppedFamily {
     group: Pid,
@@ -135,7 +135,7 @@ pub(crate) async fn kill(group: Pid) {
         let mut processes = StoppedProcesses::default();
         // Pause the group first, so that it cannot fork while its descendants are collected.
         signal_group(group, GroupSignal::Pause);
-        if let Err(error) = processes.add_all(group) {
+        if let Err(error) = processes.stop_descendants(group) {
             tracing::debug!(%group, %error, "killing processes that have not all been suspended");
         }
 
@@ -183,8 +183,8 @@ fn survivors_of(leader: i32) -> BTreeMap<i32, i32> {
     survivors
 }
 
-/// Continues the processes below `folder` that were paused for a snapshot when the node was killed.
-/// Servers then notice the loss of their parent, and end.
+/// Resumes all processes whose working folder is below `folder`. If the node was killed during a
+/// snapshot, they are still paused. Once resumed, servers see that their parent is gone, and end.
 #[cfg(target_os = "linux")]
 pub(crate) fn resume_below(folder: &std::path::Path) {
     // The folder does not exist until the first agent with a data folder has run.
@@ -201,7 +201,7 @@ pub(crate) fn resume_below(folder: &std::path::Path) {
 impl StoppedProcesses {
     /// Stops the descendants of a stopped group. A descendant may fork before its signal arrives,
     /// so the search is repeated until it finds no new process and all processes are paused.
-    fn add_all(&mut self, group: Pid) -> io::Result<()> {
+    fn stop_descendants(&mut self, group: Pid) -> io::Result<()> {
         let group = group.as_raw_pid();
         let start = Instant::now();
 
@@ -235,7 +235,8 @@ impl StoppedProcesses {
 }
 
 impl ProcessTable {
-    /// Returns a table whose reading began at `time` or later.
+    /// Returns a table whose reading began at `time` or later. Callers that wait for the lock at
+    /// the same time thus share one read, and none of them gets an outdated table.
     fn since(&self, time: Instant) -> io::Result<Arc<[ProcessEntry]>> {
         let mut cache = self.0.lock();
         if let Some(cached) = &*cache
@@ -326,8 +327,9 @@ fn processes() -> io::Result<Vec<ProcessEntry>> {
 /// Returns the process id of the program whose mark `process` inherited.
 #[cfg(target_os = "linux")]
 fn program_of(process: i32) -> Option<i32> {
-    // A mark has the node's process id in its upper half. For a mark of another node, the
-    // difference is therefore negative or too large.
+    // A mark has the node's process id in its upper half, and the program's in its lower half.
+    // Subtracting our own upper half leaves the program's id. For a mark of another node, the
+    // result is negative or too large, and we return `None`.
     let mark = read_mark(process)?;
     let program = mark.checked_sub(mark_of(std::process::id(), 0))?;
     program.try_into().ok()

@@ -1,9 +1,9 @@
 //! Choice of the paths that a confined program may use.
 //!
 //! *Confinement* restricts a program to the system's software, its own folders, and the paths that
-//! its specification states. This module lists those paths, and the process guard has the kernel
-//! (Landlock) enforce the list. The node's own folder, `home`, stays closed except for its public
-//! part and the folders of the run.
+//! its specification allows. This module lists those paths. The *guard*, a helper through which
+//! every program starts, then has the kernel (Landlock) enforce the list. The node's own folder,
+//! `home`, is off limits, except for its public part and the folders made for this program.
 
 use std::{
     env, fs,
@@ -73,6 +73,7 @@ pub(super) async fn confine(
         return Err(ProgramStartError::CannotRun(error.to_owned()));
     }
 
+    // The real home and temporary folders are off limits, so the program gets one of its own.
     for name in ["HOME", "TMPDIR"] {
         if !program.env.contains_key(name) {
             command.env(name, &paths.scratch);
@@ -101,7 +102,7 @@ fn plan(
     let mut read = vec![public_folder];
     read.extend(system_paths(&home)?);
     for path in &confinement.read {
-        read.push(stated_path(path, &home)?);
+        read.push(resolve_allowed_path(path, &home)?);
     }
 
     check_no_devices(&paths.own)?;
@@ -111,7 +112,7 @@ fn plan(
         write.push(path.canonicalize()?);
     }
     for path in confinement.write.iter().chain(&paths.stated_folder) {
-        write.push(stated_path(path, &home)?);
+        write.push(resolve_allowed_path(path, &home)?);
     }
 
     let executable = executable.canonicalize()?;
@@ -163,7 +164,9 @@ fn find_device(root: &Path) -> io::Result<Option<PathBuf>> {
     while let Some(folder) = folders.pop() {
         let entries = match fs::read_dir(&folder) {
             Ok(entries) => entries,
-            Err(error) if error.kind() == ErrorKind::NotFound || is_closed(&folder) => continue,
+            Err(error) if error.kind() == ErrorKind::NotFound || is_inaccessible(&folder) => {
+                continue;
+            }
             Err(error) => return Err(error),
         };
 
@@ -183,7 +186,7 @@ fn find_device(root: &Path) -> io::Result<Option<PathBuf>> {
 }
 
 /// Returns `true` for a folder that the user of the node can neither enter nor make accessible.
-fn is_closed(folder: &Path) -> bool {
+fn is_inaccessible(folder: &Path) -> bool {
     let is_foreign =
         fs::symlink_metadata(folder).is_ok_and(|metadata| metadata.uid() != geteuid().as_raw());
     is_foreign && access(folder, Access::EXEC_OK) == Err(Errno::ACCESS)
@@ -210,16 +213,16 @@ fn add_without(paths: &mut Vec<PathBuf>, path: PathBuf, home: &Path) -> io::Resu
     Ok(())
 }
 
-/// Checks a path of the specification. Links are refused, because an earlier run of the program may
-/// have placed them.
-fn stated_path(text: &str, home: &Path) -> Result<PathBuf, ProgramStartError> {
+/// Resolves and checks a path that the specification allows. Links are refused, because an earlier
+/// run of the program may have planted them to gain access to other folders.
+fn resolve_allowed_path(text: &str, home: &Path) -> Result<PathBuf, ProgramStartError> {
     let problem = match Path::new(text).canonicalize() {
         Err(error) => error.to_string(),
         Ok(path) if path.starts_with(home) || home.starts_with(&path) => {
             "it would open the folder of Covey; choose a narrower folder".to_owned()
         }
         Ok(path) if path != Path::new(text) => {
-            format!("it leads to {}; state that path if it is meant", path.display())
+            format!("it points to {}; use that path if you mean it", path.display())
         }
         Ok(path) => return Ok(path),
     };
@@ -238,7 +241,7 @@ mod tests {
         let (_root, root, home) = root_with_home();
         symlink(root.join("photos"), root.join("link")).unwrap();
         let is_accepted =
-            |path: &str| stated_path(root.join(path).to_str().unwrap(), &home).is_ok();
+            |path: &str| resolve_allowed_path(root.join(path).to_str().unwrap(), &home).is_ok();
 
         assert!(is_accepted("photos") && is_accepted("photos/"));
         for path in ["", "apps", "apps/covey", "apps/covey/data", "link", "missing"] {

@@ -39,15 +39,16 @@ fn account_variables(table: &str, user: u32) -> Vec<(&'static str, String)> {
     Vec::new()
 }
 
-/// Returns `true` if programs inherit the environment variable `name`. `docs/agents.md` lists these
-/// variables.
+/// Returns `true` if programs inherit the environment variable `name`.
+///
+/// `docs/reference/agents.md` lists these variables.
 pub(super) fn is_inherited(name: &str) -> bool {
     INHERITED.contains(&name)
         || name.starts_with(LOCALE_PREFIX)
         || name.to_ascii_lowercase().ends_with(PROXY_SUFFIX)
 }
 
-/// Returns the variables that programs get unless the node has them.
+/// Returns fallback values for variables that are missing from the node's own environment.
 pub(super) fn default_variables() -> Vec<(&'static str, String)> {
     ACCOUNT.clone()
 }
@@ -81,8 +82,8 @@ mod tests {
 
     #[test]
     fn documentation_lists_the_inherited_variables() {
-        let page = include_str!("../../../../../docs/agents.md");
-        let (_, table) = page.split_once("| variables of the node |").unwrap();
+        let page = include_str!("../../../../../docs/reference/agents.md");
+        let (_, table) = page.split_once("| Inherited variables |").unwrap();
         let rows = table.lines().skip(2).take_while(|row| row.starts_with('|'));
         let names =
             rows.flat_map(|row| row.split('|').nth(1).unwrap().split('`').skip(1).step_by(2));

@@ -46,7 +46,7 @@ pub(crate) struct ExecProcess {
     group: Pid,
     /// See [`watch_end`].
     end: Option<EndWatch>,
-    /// Process groups that are paused for the snapshots of the instance.
+    /// Process groups of all commands in this instance. Snapshots pause the groups in this list.
     groups: Arc<Mutex<Vec<Pid>>>,
     readers: Vec<OutputReader>,
     /// Task that passes on the input; it ends when this value is dropped.
@@ -66,7 +66,8 @@ impl ExecProcess {
     ) -> Result<Self, ProgramStartError> {
         let terminal = request.terminal.map(PseudoTerminal::open).transpose()?;
         let (command, token) = command(programs, context, request, terminal.as_ref()).await?;
-        let mut child = programs.spawner()?.spawn(command, None).await?;
+        let no_lease = None;
+        let mut child = programs.spawner()?.spawn(command, no_lease).await?;
         let group = group_of(&child)?;
 
         let (writer, readers) = match terminal {
@@ -96,11 +97,12 @@ impl ExecProcess {
         // Whether or not the command ends in time, all its processes are killed next.
         let _ = time::timeout(TERM_GRACE, self.ended()).await;
 
-        // The first process is also killed directly, because with a terminal it leads no process
-        // group during its first moments. It may have ended already.
+        // Also kill the first process directly. With a terminal, it creates its process group only
+        // shortly after its start, so a signal to the group could miss it. It may be gone already.
         let _ = self.child.start_kill();
         tree::kill(self.group).await;
 
+        // Revoke the token, and forget the group before reaping allows its id to be reused.
         self.token = None;
         let own_group = self.group;
         self.groups.lock().retain(|group| *group != own_group);
@@ -115,7 +117,7 @@ impl ExecProcess {
     /// Waits until the remaining output has been passed on.
     pub(crate) async fn drain(&mut self) {
         for reader in &mut self.readers {
-            // On Linux, the regular end of a terminal is an error.
+            // On Linux, reading a terminal ends with an error even if all went well.
             let _ = reader.await;
         }
     }
@@ -138,7 +140,8 @@ async fn command(
     let folder = WorkingFolder::of(programs, context).path.display().to_string();
     let mut program = Program { command: request.words_or_shell(), ..agent.clone() };
     let in_folder = Program { folder: Some(folder), ..program.clone() };
-    let prepared = prepare(&in_folder, Path::new("")).await?;
+    let unused_new_folder = Path::new("");
+    let prepared = prepare(&in_folder, unused_new_folder).await?;
 
     let setup = ProcessSetup { has_terminal: terminal.is_some(), ..ProcessSetup::default() };
     let mut command = isolated(programs, &prepared, setup);

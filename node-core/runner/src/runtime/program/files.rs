@@ -35,7 +35,7 @@ pub(crate) struct PreparedProgram {
     pub(crate) program: PathBuf,
 }
 
-/// Paths of one run of a program.
+/// Paths that decide what a program may access if it runs in a sandbox.
 #[derive(Debug)]
 #[cfg_attr(windows, expect(dead_code, reason = "only confinement reads the paths"))]
 pub(super) struct RunPaths {
@@ -43,7 +43,8 @@ pub(super) struct RunPaths {
     pub(super) home: PathBuf,
     /// Folder for temporary files, which the caller deletes after the run.
     pub(super) scratch: PathBuf,
-    /// Files and folders of this run that the node has created, in its own folder.
+    /// Files and folders that the node has created for this run. The program may write to them,
+    /// although they lie inside `home`.
     pub(super) own: Vec<PathBuf>,
     /// Working folder that the specification names.
     pub(super) stated_folder: Option<String>,
@@ -55,9 +56,10 @@ pub(crate) fn folder_of(work_dir: &Path, name: &Name, epoch: Epoch) -> PathBuf {
     work_dir.join(name.as_str().replace('/', "+")).join(epoch.0.to_string())
 }
 
-/// Creates an empty folder for an instance, writes `files` into it, and locates the program. With
-/// `has_tree`, the folder already contains the agent's stored tree and is kept, and `files` is
-/// empty.
+/// Creates an empty folder for an instance, writes `files` into it, and locates the program.
+///
+/// If `has_tree` is set, the caller has already unpacked the agent's stored tree into the folder.
+/// The folder is then kept, and `files` is empty.
 pub(crate) fn prepare(
     folder: &Path,
     command: &str,
@@ -77,6 +79,7 @@ pub(crate) fn prepare(
         write(&folder, file, file.executable || file.path == program_path)?;
     }
 
+    // If the command names a file of the stored tree, make sure that the file is executable.
     let stored_path = folder.join(program_path);
     let is_stored = has_tree && is_inside(&stored_path, &folder) && stored_path.is_file();
     #[cfg(unix)]
@@ -106,7 +109,8 @@ pub(crate) fn prepare_existing(
         return Err(ProgramStartError::CannotRun(error));
     }
 
-    let program = find(folder, command, None, search_path)?;
+    let agent_file = None;
+    let program = find(folder, command, agent_file, search_path)?;
     Ok(PreparedProgram { folder: folder.to_owned(), program })
 }
 
@@ -120,7 +124,8 @@ pub(crate) fn remove(folder: &Path) -> io::Result<()> {
     covey_os::folder::remove(&scratch_of(folder))?;
     covey_os::folder::remove(folder)?;
 
-    // The start record may be missing, and the agent's folder may hold other instances.
+    // Both may fail harmlessly: the record of the folder's initial files may not exist, and the
+    // agent's folder may still hold other instances.
     let _ = fs::remove_file(start_record_of(folder));
     if let Some(parent) = folder.parent() {
         let _ = fs::remove_dir(parent);
@@ -144,6 +149,7 @@ pub(crate) fn sweep(work_dir: &Path, leftovers: &Leftovers) {
                 continue;
             }
 
+            // `7.tmp` is the scratch folder of the working folder `7`, and `remove` deletes both.
             let folder = path.with_extension("");
             if let Err(error) = leftovers.set_aside(&folder, &origin).and_then(|_| remove(&folder))
             {
@@ -191,8 +197,8 @@ fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
     let mut target = options.write(true).create_new(true).open(&path)?;
     target.write_all(&file.contents)?;
 
-    // The file is backdated, so that even a change in the program's first moment gives it a
-    // different modification time.
+    // Modification times later tell us which files the program has changed. Backdate the file, so
+    // that even a change right after the start gives it a different time.
     target.set_modified(SystemTime::now() - TIME_RESOLUTION)
 }
 
@@ -250,7 +256,7 @@ fn check_executable(path: PathBuf, name: &str) -> Result<PathBuf, ProgramStartEr
             Some("there is no such file".to_owned())
         }
         Err(error) => Some(error.to_string()),
-        Ok(metadata) if !metadata.is_file() => Some("it is no file".to_owned()),
+        Ok(metadata) if !metadata.is_file() => Some("it is not a file".to_owned()),
         Ok(_) if !may_execute(&path) => Some(format!(
             "it is not executable: `chmod +x` it, or name its interpreter, as in `python3 {name}`"
         )),

@@ -13,7 +13,7 @@ use std::{
 /// Number of bytes at the start of a file that the kernel inspects (`BINPRM_BUF_SIZE`).
 const HEAD_LEN: u64 = 256;
 
-/// Returns the files in `folder` that `command` may name.
+/// Returns the files in `folder` that `command` may refer to. Unlike on Windows, there is only one.
 pub(crate) fn candidates(folder: &Path, command: &str) -> Vec<PathBuf> {
     vec![folder.join(command)]
 }
@@ -41,7 +41,7 @@ pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
     if head.contains(&0) {
         let os = std::env::consts::OS;
         let arch = std::env::consts::ARCH;
-        return Some(format!("it is no program for {os} on {arch}"));
+        return Some(format!("it is not a program for {os} on {arch}"));
     }
 
     Some(format!(
@@ -69,14 +69,15 @@ fn script_refusal(script: &[u8], name: &str) -> Option<String> {
     Some(format!("its first line names the interpreter {interpreter:?}, which is missing here"))
 }
 
+/// Reads the first `HEAD_LEN` bytes of a file.
 fn head(path: &Path) -> io::Result<Vec<u8>> {
     let mut head = Vec::new();
     File::open(path)?.take(HEAD_LEN).read_to_end(&mut head)?;
     Ok(head)
 }
 
-/// Returns `true` if a file is built for this machine: for the class and machine of this executable
-/// (`elf(5)`), or for its 32-bit variant, which 64-bit kernels also run.
+/// Returns `true` for an ELF file that this machine can run. It must have the same architecture as
+/// our own executable, or the matching 32-bit architecture, which 64-bit kernels also run.
 #[cfg(target_os = "linux")]
 fn is_native(file: &[u8]) -> bool {
     const CLASS_32_BIT: u8 = 1;
@@ -179,7 +180,7 @@ mod tests {
         assert!(refusal_for(b"import sys\n").contains("`python3 f.py`"));
         assert!(refusal_for(b"").contains("`python3 f.py`"));
         let foreign_elf = [b"\x7fELF\x02\x01\x01".as_slice(), &[0; 11], &[0xf3, 0]].concat();
-        assert!(refusal_for(&foreign_elf).contains("no program for"));
+        assert!(refusal_for(&foreign_elf).contains("not a program for"));
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! Programs of jobs.
 //!
 //! A *job* is a single run of a command, at low priority and in a process group of its own. Unlike
-//! an agent, it has no mailbox and no ports. Its output goes to a *spool* on disk, with the values
-//! of secrets masked.
+//! an agent, it has no mailbox and no ports. Its output is buffered on disk, in a *spool*, with the
+//! values of secrets masked.
 
 use std::{
     ffi::OsStr,
@@ -82,9 +82,12 @@ pub(crate) async fn run(
     check_cpu_limit(job.cpu_percent)?;
     let secrets = programs.secrets(&job.identity.secrets).await?;
     let mask = SecretMask::new(&secrets);
+    // Standard output may be a dump that `***` would corrupt, so it gets reversible placeholders.
     let stdout_mask = StreamMask::sealing(&mask, |line| (job.seal_secret)(&job.identity, line))?;
 
-    let prepared_program = prepare(&job.program, Path::new("")).await?;
+    // A job names an existing working folder, so `prepare` has no folder to create.
+    let unused_new_folder = Path::new("");
+    let prepared_program = prepare(&job.program, unused_new_folder).await?;
     let input = match &job.stdin {
         Some(path) => File::open(path).map(Stdio::from),
         None => Ok(Stdio::null()),
@@ -113,7 +116,8 @@ pub(crate) async fn run(
     };
     confine(&mut command, &job.program, &prepared_program, paths).await?;
 
-    let mut child = programs.spawner()?.spawn(command, None).await?;
+    let no_lease = None;
+    let mut child = programs.spawner()?.spawn(command, no_lease).await?;
     let group = JobGroup { id: group_of(&child)? };
     let raw_group_id = group.id.as_raw_pid();
     let metered_job = job.name.map(|name| programs.job_meter.watch(raw_group_id, name));
@@ -162,7 +166,7 @@ fn split_arguments(bytes: &[u8]) -> Result<Vec<&OsStr>, JobError> {
 }
 
 /// Waits until the program has ended, and kills it once `stop` completes or it exceeds its memory
-/// limit. Returns an exit only in the last case; otherwise the status of the process applies.
+/// limit. Returns `Some` only for the memory limit; otherwise the process's exit status applies.
 async fn wait_for_end(
     programs: &RuntimeResources,
     child: &mut Child,
@@ -178,8 +182,8 @@ async fn wait_for_end(
     };
 
     let exit = tokio::select! {
-        // The process tree is not killed in this case, because reading the process table takes
-        // longer than a short job.
+        // We skip `tree::kill` here, because its search for descendants in other groups takes
+        // longer than a short job. The caller still kills the job's own group.
         () = ended(child, end.as_ref()) => return None,
         exit = memory_excess => Some(exit),
         () = stop => {

@@ -2,7 +2,8 @@
 //!
 //! `run_to_end` fetches the agent's files, starts the process, and connects its pipes and ports to
 //! tasks. It then waits until the program exits, fails or is ordered to stop, and finally removes
-//! all that is left of it (H1). Jobs and `covey exec` reuse the functions that build the command.
+//! its remaining processes and temporary files (invariant H1 in the crate's documentation). Jobs
+//! and `covey exec` reuse the functions that build the command.
 
 use std::{
     env,
@@ -55,7 +56,7 @@ pub(crate) const TERM_GRACE: Duration = Duration::from_secs(1);
 /// Time between closing an MCP server's input and `SIGTERM`. It is short, because many servers
 /// ignore the closed input.
 const MCP_GRACE: Duration = Duration::from_secs(5);
-/// Capacity of the channel of signals. An instance sends at most two: its start and its end.
+/// Capacity of the channel to the supervisor, which needs to hold one `Ready` and one `Failed`.
 const SIGNAL_CAPACITY: usize = 2;
 /// Time for the remaining output to arrive once every process of the group is dead.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
@@ -126,7 +127,7 @@ pub(crate) async fn run_to_end(
     (reason, was_handling)
 }
 
-/// Writes the stored files of an agent to the `folder` of an instance.
+/// Fetches the agent's files from the content store into `folder.sent`, if it has any there.
 async fn fetch_files(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -147,7 +148,7 @@ async fn start(
     folder: &WorkingFolder,
 ) -> Result<RunningProgram, ProgramStartError> {
     let Runtime::Program(program) = &context.spec.runtime else {
-        return Err(missing("command").into());
+        return Err(missing_part_error("command").into());
     };
 
     // From here on, the log masks the values of the secrets.
@@ -156,8 +157,8 @@ async fn start(
     let context = RunContext { log: &log, secrets: &secrets, ..context };
 
     check_cpu_limit(context.spec.limits.cpu_percent)?;
-    let sent_program = prepare(program, &folder.sent).await?;
-    let prepared_program = folder.enter(sent_program, &log).await?;
+    let unpacked_program = prepare(program, &folder.sent).await?;
+    let prepared_program = folder.enter(unpacked_program, &log).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
 
     let lease_end = programs.lease_end(context.instance);
@@ -182,8 +183,8 @@ fn connect(
     mut child: Child,
     group: Pid,
 ) -> Result<RunningProgram, ProgramStartError> {
-    let stdout = child.stdout.take().ok_or_else(|| missing("output"))?;
-    let stderr = child.stderr.take().ok_or_else(|| missing("error output"))?;
+    let stdout = child.stdout.take().ok_or_else(|| missing_part_error("output"))?;
+    let stderr = child.stderr.take().ok_or_else(|| missing_part_error("error output"))?;
     let mut input = child.stdin.take();
 
     let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
@@ -196,7 +197,7 @@ fn connect(
         && let Some(stdin) = input.take()
     {
         // This program has started once it answers `initialize`, which its reader signals.
-        let lines = context.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
+        let lines = context.mailbox.take_lines().ok_or_else(|| missing_part_error("mailbox"))?;
         tasks.push(Task::spawn(watch_if_own(ports, group, signal_sender.clone(), ports::watch)));
 
         // A write fails when the program has ended, which the supervisor notices by itself.
@@ -240,11 +241,14 @@ fn connect(
 }
 
 /// Creates the error for a program that lacks the given `part`.
-fn missing(part: &str) -> io::Error {
+fn missing_part_error(part: &str) -> io::Error {
     io::Error::other(format!("the program has no {part}"))
 }
 
-/// Records the process group of an instance, and passes the current end of its lease to the guard.
+/// Starts enforcing the memory limit on a new process group.
+///
+/// An agent that must never run twice also has a *lease*, at whose end the guard process kills it.
+/// The guard is told the current end of that lease.
 async fn register_group(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -260,7 +264,8 @@ async fn register_group(
     Ok(())
 }
 
-/// Gives the finished `command` of an agent its access token and its confinement.
+/// Adds the agent's access token to `command`, and sets up its sandbox if the specification asks
+/// for one. All other environment variables must be set before this call.
 pub(super) async fn grant_rights(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -274,6 +279,7 @@ pub(super) async fn grant_rights(
 
     let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
     let scratch = files::scratch_of(&folder);
+    // The folder that the node provides for the program: its data folder or a temporary one.
     let own_folder = if spec.data.is_some() {
         Some(programs.folders.path(&spec.name))
     } else if program.folder.is_none() {
@@ -302,6 +308,7 @@ pub(super) async fn grant_rights(
     Ok(token)
 }
 
+/// Encodes the `initialize` request for this instance.
 fn initialize(programs: &RuntimeResources, context: RunContext<'_>) -> Vec<u8> {
     let RunContext { spec, instance, .. } = context;
     json_rpc::initialize(
@@ -320,7 +327,10 @@ pub(crate) fn check_cpu_limit(percent: Option<u32>) -> Result<(), ProgramStartEr
     cpu_limit::check_support().map_err(ProgramStartError::CannotRun)
 }
 
-/// Prepares the folder on a blocking thread, because up to 1 MiB of files may be written.
+/// Writes the program's files to `folder`, and locates its executable. If the program names an
+/// existing working folder, nothing is written, and `folder` is ignored.
+///
+/// This uses a blocking thread, because up to 1 MiB of files may be written.
 pub(crate) async fn prepare(
     program: &Program,
     folder: &Path,
@@ -368,7 +378,7 @@ fn command(
 }
 
 /// Creates the command that runs a program in its folder and in a separate process group. Its
-/// environment has only the inherited variables and the folder of the node.
+/// environment has only the inherited variables, and one with the path of the node's folder.
 pub(crate) fn isolated(
     programs: &RuntimeResources,
     prepared: &PreparedProgram,
@@ -410,8 +420,8 @@ pub(crate) fn search_path() -> Option<OsString> {
 pub(crate) const UNBUFFERED: [(&str, &str); 1] = [("PYTHONUNBUFFERED", "1")];
 
 impl RunningProgram {
-    /// Gives the program the time to end that the supervisor's `verdict` allows. Returns the exit
-    /// reason, or `None` if the program ended by itself, so that its exit status decides.
+    /// Acts on the supervisor's `verdict`, and lets the program stop gracefully where that applies.
+    /// Returns the exit reason, or `None` if the program ended by itself, so its status decides.
     async fn carry_out(
         &mut self,
         verdict: Verdict,
@@ -446,6 +456,7 @@ impl RunningProgram {
     /// messages, and then by `SIGTERM`. Returns `true` if the program has ended within `grace`.
     async fn stop(&mut self, context: RunContext<'_>, grace: Duration) -> bool {
         context.mailbox.close();
+        // How long the program gets to react to the closed input, before we send `SIGTERM`.
         let signal_delay = match context.spec.runtime.stdio() {
             ProgramStdio::Log => Duration::ZERO,
             ProgramStdio::Mcp => grace.min(MCP_GRACE),
@@ -517,7 +528,7 @@ impl RunningProgram {
             return reason;
         }
 
-        // The last output may be more specific than the exit code.
+        // The readers may just have reported a failure that says more than the exit code.
         while let Ok(signal) = self.supervisor.signals.try_recv() {
             if let Signal::Failed(reason) = signal {
                 return reason;

@@ -1,8 +1,9 @@
 //! Working folder of an agent's program, from before its start until after its end.
 //!
-//! A program works in a folder that its specification states, in its data folder, or else in a
-//! temporary folder. The *sent* files, which come with the specification, are first written to a
-//! separate folder if the agent has data, and are then merged into the data folder.
+//! A program works in a folder that the user has chosen, in its data folder, or else in a temporary
+//! folder. The *sent* files are those that the user sent along with the agent, such as its script.
+//! If the agent has a data folder, they are first unpacked elsewhere and then merged into it, so
+//! that they do not blindly overwrite its data.
 
 use std::{
     io,
@@ -26,11 +27,11 @@ const MAX_LOGGED_FILES: usize = 10;
 /// Folders of one instance.
 #[derive(Clone, Debug)]
 pub(super) struct WorkingFolder {
-    /// Folder that ends with the instance.
+    /// Folder that is deleted when the instance ends.
     temporary: PathBuf,
-    /// Folder to which the files of the specification are written first.
+    /// Folder into which the sent files are unpacked. Without a data folder, this is `temporary`.
     pub(super) sent: PathBuf,
-    /// Current folder of the program.
+    /// Working directory of the program.
     pub(super) path: PathBuf,
     kind: FolderKind,
     /// Patterns of the files that snapshots leave out.
@@ -40,7 +41,7 @@ pub(super) struct WorkingFolder {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum FolderKind {
     /// Folder of the user that the specification names.
-    Stated,
+    UserChosen,
     /// Data folder of the agent.
     Data {
         /// Whether the instance tries out a new version during an update.
@@ -58,9 +59,9 @@ impl WorkingFolder {
         let mut sent = temporary.clone();
 
         let (path, kind) = if let Runtime::Program(program) = &spec.runtime
-            && let Some(stated) = &program.folder
+            && let Some(chosen) = &program.folder
         {
-            (stated.into(), FolderKind::Stated)
+            (chosen.into(), FolderKind::UserChosen)
         } else if spec.data.is_some() {
             let is_on_trial = programs.folders.catalog(&spec.name).trial.is_some();
             sent = programs.folders.sent_path(&spec.name);
@@ -84,13 +85,15 @@ impl WorkingFolder {
 
         let work = spawn_blocking(move || match folder.kind {
             FolderKind::Data { .. } => folder.install(&prepared, &log),
+            // Note the initial files, so that `clear` can tell what the program has written.
             FolderKind::Temporary => Leftovers::record_start(&folder.path).map(|()| prepared),
-            FolderKind::Stated => Ok(prepared),
+            FolderKind::UserChosen => Ok(prepared),
         });
         work.await.map_err(io::Error::other)?
     }
 
-    /// Removes the folders that end with the instance, and sets aside what the program wrote there.
+    /// Deletes the temporary folders. Files that the program wrote there are kept as *leftovers*,
+    /// which the user can still retrieve.
     pub(super) async fn clear(
         &self,
         programs: &RuntimeResources,
@@ -115,8 +118,10 @@ impl WorkingFolder {
         work.await.map_err(io::Error::other)?
     }
 
-    /// Moves the sent files into the data folder. An update fails if one of its changes would have
-    /// no effect; any other start continues with the files that the folder has.
+    /// Moves the sent files into the data folder.
+    ///
+    /// A file that has been changed in the data folder is not overwritten. If an update brings a
+    /// new version of such a file, the update fails. Any other start just keeps the folder's file.
     fn install(
         &self,
         prepared: &PreparedProgram,

@@ -21,8 +21,11 @@ use crate::{
 const MAX_SERVICES: usize = 128;
 /// Maximum length of a name in bytes, which is the limit of a label in DNS.
 const MAX_NAME_LEN: usize = 63;
-/// Maximum of the times of a health check, in milliseconds: a day.
+/// Longest interval, timeout or start period of a health check, in milliseconds: a day.
 const MAX_CHECK_MS: u64 = 86_400_000;
+/// Stands in for the prefix that a node gives the names of containers and networks. The real prefix
+/// is not known yet, and any valid one will do for checking the rest of a name.
+const PLACEHOLDER_PREFIX: &str = "prefix";
 
 /// Result of checking a service. The error states what the service needs.
 type ServiceResult = Result<(), &'static str>;
@@ -58,8 +61,9 @@ impl Project {
         let service_count = self.services.len();
         require((1..=MAX_SERVICES).contains(&service_count), "a stack", "1 to 128 services")?;
 
-        // A standalone service must not restart by itself, because it can replace its volumes by
-        // links, and only a new instance checks for that.
+        // A standalone container could replace its volumes with symbolic links, and that is only
+        // checked when a new instance of the agent starts. So the container must not restart by
+        // itself.
         if self.standalone {
             let never_restarts =
                 self.services.values().all(|service| service.restart == RestartPolicy::Temporary);
@@ -70,7 +74,7 @@ impl Project {
             )?;
         }
 
-        // Services that wait for each other are in no stage.
+        // `stages` leaves out services that depend on each other, so a missing one means a cycle.
         let staged_count: usize = self.stages().iter().map(Vec::len).sum();
         require(
             staged_count == service_count,
@@ -92,8 +96,11 @@ impl Project {
             )?;
         }
 
-        let containers: BTreeSet<String> =
-            self.services.keys().map(|name| self.container_name("prefix", name)).collect();
+        let containers: BTreeSet<String> = self
+            .services
+            .keys()
+            .map(|name| self.container_name(PLACEHOLDER_PREFIX, name))
+            .collect();
         require(
             containers.len() == service_count && containers.iter().all(|name| is_name(name)),
             "each container",
@@ -140,12 +147,15 @@ impl Project {
         }
 
         require(
-            self.used_networks().keys().all(|key| is_name(&self.network_name("prefix", key))),
+            self.used_networks()
+                .keys()
+                .all(|key| is_name(&self.network_name(PLACEHOLDER_PREFIX, key))),
             "each network",
             "a name of letters, digits, `.`, `_` and `-`",
         )
     }
 
+    /// Checks an entry of `mounts`. Its `source` is either a volume name or an absolute path.
     fn is_valid_record(&self, source: &str, record: &MountRecord) -> bool {
         if !source.starts_with('/') {
             return is_name(source) && record.volume.as_deref().is_none_or(is_name);
@@ -163,7 +173,7 @@ impl Project {
         service: &ProjectService,
         spec: &AgentSpec,
     ) -> ServiceResult {
-        check_texts(name, service)?;
+        check_strings(name, service)?;
         check_numbers(service)?;
         self.check_dependencies(service)?;
         self.check_service_ports(service, spec)?;
@@ -188,7 +198,8 @@ impl Project {
         Ok(())
     }
 
-    /// Checks the links from the ports of the agent to `service`.
+    /// Checks `service.ports`, each of which links one of the agent's ports to a port in the
+    /// container, its *target*.
     fn check_service_ports(&self, service: &ProjectService, spec: &AgentSpec) -> ServiceResult {
         let find_port = |name: &str| spec.ports.iter().find(|port| port.name == name);
 
@@ -201,7 +212,7 @@ impl Project {
         }
 
         if service.network == ServiceNetwork::Host {
-            // In the network of the computer, the engine cannot map one number to another.
+            // With host networking, the engine cannot map one port number to another.
             for link in &service.ports {
                 let number = find_port(&link.name).and_then(|port| port.number);
                 if link.target.is_some() && link.target != number {
@@ -235,8 +246,8 @@ fn check_network_mode(service: &ProjectService) -> ServiceResult {
     Ok(())
 }
 
-/// Checks the form of the names, paths and other texts of a service.
-fn check_texts(name: &str, service: &ProjectService) -> ServiceResult {
+/// Checks the syntax of a service's names, paths and other strings.
+fn check_strings(name: &str, service: &ProjectService) -> ServiceResult {
     if name.len() > MAX_NAME_LEN || !is_name(name) || !service.joined_containers().all(is_name) {
         return Err("names of letters, digits, `.`, `_` and `-`, its own of at most 63");
     }
@@ -317,7 +328,8 @@ fn has_gpu(gpus: &ServiceGpus) -> bool {
     }
 }
 
-/// Returns `true` for an empty test, or a form of Compose with the right number of words.
+/// Returns `true` if `test` is empty, or is one of Compose's three forms with the right number of
+/// arguments.
 fn is_health_test(test: &[String]) -> bool {
     let Some((form, words)) = test.split_first() else { return true };
     matches!((form.as_str(), words.len()), ("NONE", 0) | ("CMD-SHELL", 1) | ("CMD", 1..))

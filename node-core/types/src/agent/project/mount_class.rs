@@ -1,8 +1,9 @@
 //! Classes of mounts: which files of a stack have snapshots, and which keep it on its computer.
 //!
-//! Before a stack starts, a *plan* examines the source of each mount on the stack's *home*
-//! computer, and stores the result as a [`MountRecord`]. Sources of the class data get a path in
-//! the agent's data folder, and so become part of its snapshots.
+//! The *source* of a mount is the volume or path that is mounted. Sources refer to one computer,
+//! the stack's *home*. Before a stack starts, Covey makes a *plan*, which examines each source
+//! there and stores the result as a [`MountRecord`]. Sources of the class [`MountClass::Data`]
+//! (*data mounts*) get a path in the agent's data folder, and so become part of its snapshots.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -26,11 +27,11 @@ pub enum MountClass {
     NetworkShare,
     /// No snapshots; the stack stays on its computer.
     StaysHere,
-    /// Each computer's own; see [`SystemPath`].
+    /// Part of the operating system, so each computer uses its own; see [`SystemPath`].
     System,
 }
 
-/// Reason for the class of a mount, as of the day on which it got that class.
+/// Why a mount got its class. The reason held at that time, and may no longer be true.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum MountReason {
@@ -39,7 +40,7 @@ pub enum MountReason {
     Unexamined,
     /// A person chose the class.
     Chosen,
-    /// Only this stack uses the files, and they fit.
+    /// Only this stack uses the files, and there is room for their snapshots.
     Own,
     /// The files are on a network share.
     Share,
@@ -49,15 +50,15 @@ pub enum MountReason {
     TooManyFiles,
     /// These stacks or containers mount the same files.
     UsedBy(Vec<String>),
-    /// The path is a home folder, or contains one.
+    /// The path is a user's home directory, or contains one.
     HomeFolder,
     /// The path is the root of a disk.
     WholeDisk,
     /// Another file system is mounted at this path within the folder.
     OtherDisk(String),
-    /// The path overlaps the folder of the node.
+    /// The path overlaps the folder in which Covey keeps its own data.
     CoveyFolder,
-    /// A volume driver or file system of this name, which is no local disk, holds the files.
+    /// The files are not on a local disk, but in the volume driver or file system with this name.
     Driver(String),
     /// The path belongs to the running system.
     System,
@@ -87,7 +88,7 @@ pub struct MountRecord {
     pub share: Option<String>,
 }
 
-/// Volume, folder or file that snapshots contain as a whole.
+/// Data mount that does not lie inside another one. Snapshots contain it as a whole.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataRoot<'a> {
     /// Name of a volume, or absolute path on the home computer.
@@ -99,7 +100,7 @@ pub struct DataRoot<'a> {
 }
 
 impl Project {
-    /// Folder within the data folder that contains the bind mounts of the class data.
+    /// Folder within the data folder for the data mounts that are paths rather than volumes.
     pub const MOUNTS_FOLDER: &str = "mounts";
 
     /// Iterates over the mounts of all services.
@@ -139,10 +140,11 @@ impl Project {
         self.mounts.get(source).and_then(|record| record.volume.as_deref()).unwrap_or(source)
     }
 
-    /// Returns the relative path of a source in the data folder; `None` unless its class is data.
+    /// Returns the relative path of a source in the data folder; `None` unless it is a data mount.
     ///
-    /// A mount within another one has a path below that of the [outer one](Self::data_roots). Those
-    /// further parts come from snapshots, so each of them may be a symbolic link.
+    /// A nested mount lies below its [outer mount](Self::data_roots): if `/srv/app` is at
+    /// `mounts/KEY`, then `/srv/app/db` is at `mounts/KEY/db`. Everything below `KEY` is restored
+    /// from snapshots, so the caller must expect symbolic links there.
     #[must_use]
     pub fn data_path(&self, source: &str) -> Option<String> {
         if self.mount_class(source) != MountClass::Data {
@@ -156,7 +158,7 @@ impl Project {
         Some(format!("{}/{}{rest}", Self::MOUNTS_FOLDER, mount_key(root)))
     }
 
-    /// Returns the mounts of the class data, except those within another one.
+    /// Returns the data mounts, except those that lie inside another one.
     #[must_use]
     pub fn data_roots(&self) -> Vec<DataRoot<'_>> {
         let mut roots = BTreeMap::new();
@@ -164,6 +166,7 @@ impl Project {
             let (source, _) = self.data_root_of(mount.source);
             let Some(path) = self.data_path(source) else { continue };
 
+            // A root counts as read-only until we meet a writable mount in it.
             let root = roots.entry(source).or_insert(DataRoot { source, path, is_read_only: true });
             root.is_read_only &= mount.is_read_only;
         }
@@ -171,8 +174,11 @@ impl Project {
         roots.into_values().collect()
     }
 
-    /// Returns the outermost data mount that contains the data mount `source` on the same disk, and
-    /// the rest of the path, which is empty or begins with `/`. Any other source is its own root.
+    /// Splits `source` into the outermost data mount that contains it on the same disk, and the
+    /// rest of its path.
+    ///
+    /// If `/srv/app` and `/srv/app/db` are both data mounts, the latter gives `("/srv/app",
+    /// "/db")`. A source that is not a nested data mount gives `(source, "")`.
     #[must_use]
     pub fn data_root_of<'a>(&'a self, source: &'a str) -> (&'a str, &'a str) {
         let inner = match self.mounts.get(source) {
@@ -224,7 +230,7 @@ impl FromStr for MountClass {
         let keyword = text.replace(['-', ' '], "_");
         let class = Self::ALL.into_iter().find(|class| class.keyword() == keyword);
         class.ok_or_else(|| {
-            format!("the class is data, network_share, stays_here or system, not {text:?}")
+            format!("the class must be data, network_share, stays_here or system, not {text:?}")
         })
     }
 }

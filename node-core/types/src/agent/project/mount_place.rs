@@ -1,8 +1,9 @@
-//! Consequences of the classes of mounts for placement and edits, and their explanation to people.
+//! How a stack's mounts restrict where it can run, and how that is explained to the user.
 //!
-//! The paths and volumes in a compose file refer to one computer, the *home* of the stack, where a
-//! *plan* has examined them. This module tells when a stack has to run at home, and which disks and
-//! network shares a computer needs to run it.
+//! The paths and volumes in a compose file (the *sources* of its mounts) refer to one computer, the
+//! stack's *home*. Covey examines them there when it makes a *plan* for the stack, and gives each a
+//! [`MountClass`]. This module tells when a stack has to run at home, and which disks and network
+//! shares a computer needs to run it.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -13,7 +14,7 @@ use crate::{
 };
 
 impl AgentSpec {
-    /// Makes the paths of a stack, and those of its text, refer to `node`.
+    /// Makes `node` the stack's home, both for its mounts and for the path of its compose file.
     pub fn set_home(&mut self, node: NodeId) {
         let Runtime::Project(project) = &mut self.runtime else { return };
         project.home = Some(node);
@@ -22,11 +23,14 @@ impl AgentSpec {
         }
     }
 
-    /// Returns the home computer and a source for which the agent must start there: for the first
-    /// time, or after an edit from `previous`. See [`Project::source_needing_home`].
+    /// Returns the home computer if the agent's next start must happen there, along with the source
+    /// that makes this necessary. `previous` is the specification before an edit, or `None` for a
+    /// new agent. See [`Project::source_needing_home`].
     #[must_use]
     pub fn needed_home(&self, previous: Option<&Self>) -> Option<(NodeId, String)> {
         let Runtime::Project(new) = &self.runtime else { return None };
+
+        // A new stack is compared with an empty one, so that all its mounts count as added.
         let empty = Project::default();
         let old = match previous.map(|spec| &spec.runtime) {
             Some(Runtime::Project(old)) => old,
@@ -48,24 +52,29 @@ impl Project {
         if uses_home_disk { self.home } else { None }
     }
 
-    /// Takes the home and the classes of `previous`, where no plan has decided otherwise.
+    /// Copies the home and the mount classes from `previous`, except where a plan has already set
+    /// them for this version.
     pub fn inherit_mounts(&mut self, previous: &Self) {
         self.home = self.home.or(previous.home);
 
-        for (source, stored) in &previous.mounts {
+        for (source, old_record) in &previous.mounts {
             let is_mounted = self.service_mounts().any(|mount| mount.source == source);
-            let stated = self.mounts.get(source);
-            let is_undecided = stated.is_none_or(|record| record.reason == MountReason::Unexamined);
+            let new_record = self.mounts.get(source);
+            let is_undecided =
+                new_record.is_none_or(|record| record.reason == MountReason::Unexamined);
 
             if is_mounted && is_undecided {
-                let record = stored.with_share_of(stated);
+                let record = old_record.with_share_of(new_record);
                 self.mounts.insert(source.clone(), record);
             }
         }
     }
 
-    /// Returns a source whose files an edit from `previous` takes from the home computer, or leaves
-    /// there. Such an edit is safe only while that computer has the newest data.
+    /// Returns a source that requires the edit from `previous` to be made on the home computer.
+    ///
+    /// An added mount brings in files from the home's disk, and a removed one leaves its files
+    /// behind there. A mount that moves into, out of or within the data folder does likewise. Such
+    /// an edit is safe only while the home has the newest data.
     #[must_use]
     pub fn source_needing_home<'a>(&'a self, previous: &'a Self) -> Option<&'a str> {
         let old_sources = previous.mount_sources();
@@ -99,7 +108,7 @@ impl Project {
         })
     }
 
-    /// Returns the disks and shares that must be mounted for the mounts without snapshots.
+    /// Returns the disks and network shares that a computer must have mounted to run the stack.
     #[must_use]
     pub fn mount_requirements(&self) -> Vec<Requirement> {
         self.mount_sources()
@@ -109,7 +118,8 @@ impl Project {
     }
 
     fn mount_requirement(&self, source: &str) -> Option<Requirement> {
-        // Data travels with the stack, and every computer has its own system paths.
+        // Data mounts are copied to wherever the stack runs, and every computer has its own system
+        // paths, so neither requires anything.
         let record = self.mounts.get(source)?;
         if matches!(record.class, MountClass::Data | MountClass::System) {
             return None;
@@ -191,16 +201,18 @@ impl MountRecord {
         }
     }
 
-    /// Returns this record with the share that a compose file states in `driver_opts`, if any.
+    /// Returns a copy of this record with the share's address and `driver_opts` taken from
+    /// `from_compose`, the record that the compose file yields. Nothing changes unless both records
+    /// describe a network share.
     #[must_use]
-    pub fn with_share_of(&self, stated: Option<&Self>) -> Self {
+    pub fn with_share_of(&self, from_compose: Option<&Self>) -> Self {
         let mut record = self.clone();
-        if let Some(stated) = stated
-            && stated.share.is_some()
+        if let Some(from_compose) = from_compose
+            && from_compose.share.is_some()
             && self.share.is_some()
         {
-            record.share.clone_from(&stated.share);
-            record.driver_options.clone_from(&stated.driver_options);
+            record.share.clone_from(&from_compose.share);
+            record.driver_options.clone_from(&from_compose.driver_options);
         }
         record
     }
@@ -213,7 +225,7 @@ impl MountRecord {
             return None;
         }
 
-        // A bind mount ignores the type.
+        // With `o: bind`, the type is ignored and the volume is just a local folder.
         let settings = options.get("o").map_or("", String::as_str);
         if settings.split(',').any(|setting| setting.ends_with("bind")) {
             return None;

@@ -14,6 +14,10 @@ use ts_rs::TS;
 
 use super::{Project, ProjectService, ServiceNetwork};
 
+/// Name prefix to use where the real one is unknown. Only projects without a `compose_name` have a
+/// prefix, which their node chooses.
+const NO_PREFIX: &str = "";
+
 /// Network of a project, as under `networks` at the top of a compose file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
@@ -43,7 +47,7 @@ pub struct NetworkSubnet {
     /// Part of the range from which containers get their addresses.
     pub ip_range: Option<String>,
     pub gateway: Option<String>,
-    /// Addresses that no container gets, by any name.
+    /// Reserved addresses, which no container gets. The keys are arbitrary names.
     pub aux_addresses: BTreeMap<String, String>,
 }
 
@@ -65,11 +69,13 @@ pub struct NetworkEndpoint {
 }
 
 impl ProjectNetwork {
-    /// Key of the network of the services that list none.
+    /// Key of the network that a service joins if it lists no networks.
     pub const DEFAULT: &str = "default";
 
-    /// Returns `true` if the network exists, or has its meaning, on one computer only. The drivers
-    /// `macvlan` and `ipvlan` use a network card, and an option may name an address.
+    /// Returns `true` if the network cannot simply be created again on another computer.
+    ///
+    /// An external network was set up by someone else. Drivers such as `macvlan` use a particular
+    /// network card, and options such as `host_binding_ipv4` name one of the computer's addresses.
     #[must_use]
     pub fn belongs_to_computer(&self) -> bool {
         self.external
@@ -136,7 +142,7 @@ impl Project {
         let mut ties = BTreeSet::new();
         for (key, network) in &self.networks {
             if network.belongs_to_computer() {
-                ties.insert(format!("the network {}", self.network_name("", key)));
+                ties.insert(format!("the network {}", self.network_name(NO_PREFIX, key)));
             }
         }
 
@@ -162,16 +168,20 @@ impl Project {
     /// run on one computer.
     #[must_use]
     pub fn shared_with(&self, other: &Self) -> Option<String> {
+        // Prefixed names are private to their project. The two projects get different placeholder
+        // prefixes here, so that such names do not match.
+        let other_prefix = "other";
+
         // A project reaches another one only through a network that it declares.
         for key in other.networks.keys() {
-            let name = other.network_name("other", key);
-            if self.used_networks().keys().any(|own| self.network_name("", own) == name) {
+            let name = other.network_name(other_prefix, key);
+            if self.used_networks().keys().any(|own| self.network_name(NO_PREFIX, own) == name) {
                 return Some(format!("the network {name}"));
             }
         }
 
         for name in other.services.values().flat_map(ProjectService::joined_containers) {
-            if self.services.keys().any(|own| self.container_name("", own) == name) {
+            if self.services.keys().any(|own| self.container_name(NO_PREFIX, own) == name) {
                 return Some(format!("the container {name}"));
             }
         }

@@ -82,6 +82,14 @@ fn least_isolated_service_decides_the_isolation() {
 }
 
 #[test]
+fn external_volume_is_a_shared_path() {
+    let mut project = project(&json!({ "a": { "volumes": ["db:/db"] } }));
+    project.external_volumes.insert("db".to_owned());
+
+    assert_eq!(project.isolation(), Isolation::SharedPaths);
+}
+
+#[test]
 fn volumes_are_names_and_absolute_folders() {
     let check = |volume: &str| spec(&json!({ "a": { "image": "a", "volumes": [volume] } })).check();
 

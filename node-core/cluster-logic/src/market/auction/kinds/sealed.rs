@@ -1,10 +1,14 @@
-//! Sealed bids with a commit phase and a reveal phase, common to both sealed kinds.
+//! Sealed bidding, shared by first-price and Vickrey auctions.
 //!
-//! A commitment is a hash that hides the amount. The deposit does not disclose the amount either:
-//! it is a tenth of the bidder's balance, and thus at least a tenth of any affordable bid. After
-//! the commit phase, bidders reveal their bids within a window. Amounts are published and held at
-//! the end of the window, in a single entry, so no bidder can choose to reveal based on competing
-//! bids. An unrevealed bid costs a tenth of the highest bid.
+//! Every member can read the Raft log, so bidding takes two phases:
+//!
+//! 1. Each bidder submits a *commitment*, a hash of its bid, and a deposit is put on hold. The
+//!    deposit is a tenth of the bidder's balance, because a tenth of the bid would give the bid
+//!    away.
+//! 2. The bidders *reveal* their amounts. These are displayed only when the phase ends, so that a
+//!    bidder cannot look at the other bids before deciding whether to reveal its own.
+//!
+//! A bidder that does not reveal loses a tenth of the highest bid from its deposit.
 
 use std::{
     cmp::Reverse,
@@ -24,6 +28,7 @@ use crate::market::auction::{
 /// Options of both kinds.
 pub(super) const OPTIONS: &[AuctionOptionSpec] = &[
     AuctionOptionSpec::credits("reserve", Some(0), "Minimum price."),
+    // Ten seconds by default; from 100 ms to one day.
     AuctionOptionSpec::ms("reveal", 10_000, 100, 86_400_000, "Duration of the reveal phase."),
 ];
 
@@ -304,7 +309,8 @@ impl Sealed {
         // The amount is checked but not held yet, because a hold would disclose it.
         ledger.check_can_pay(hold, amount)?;
 
-        // Credits that arrived after the commitment must not back a bid that risked too little.
+        // A bidder could commit with an almost empty account, risking next to nothing, and fill the
+        // account afterwards. So the deposit must be at least a tenth of the bid.
         let deposit = ledger.held_credits(hold);
         if tenth(amount) > deposit {
             return Err(AuctionError::DepositTooLow { deposit, amount });
@@ -335,7 +341,7 @@ impl Sealed {
         let bids = self.covered_bids(ledger);
         let covered_indexes: BTreeSet<usize> = bids.iter().map(|bid| bid.index).collect();
         let highest = bids.first().map(|bid| bid.amount).unwrap_or_default();
-        let fee = tenth(highest.max(self.reserve));
+        let forfeit_fee = tenth(highest.max(self.reserve));
 
         // A bid below the reserve can neither win nor set the price.
         let mut contenders = bids.iter().filter(|bid| bid.amount >= self.reserve);
@@ -347,6 +353,7 @@ impl Sealed {
             match envelope.seal {
                 SealedCommitment::Open { amount, hold } if Some(index) == winner_index => {
                     let sale_price = price(amount, second_bid, self.reserve);
+                    // So far only the deposit is on hold.
                     let full_hold = ledger.replace_hold(hold, amount);
                     ledger.sell(&mut outcome, full_hold, amount, sale_price);
                     envelope.seal = SealedCommitment::Done { amount, won: true };
@@ -361,7 +368,7 @@ impl Sealed {
                 }
                 // A bid that cannot be paid costs the same fee as a bid that was never revealed.
                 SealedCommitment::Open { hold, .. } | SealedCommitment::Closed { hold } => {
-                    ledger.forfeit(&mut outcome, hold, fee);
+                    ledger.forfeit(&mut outcome, hold, forfeit_fee);
                     envelope.seal = SealedCommitment::Forfeited;
                 }
                 SealedCommitment::Below { .. }

@@ -40,7 +40,7 @@ pub(super) async fn agents(person: &Person<'_>) {
     assert_eq!(person.run("agent.lease", name.clone()).await, Value::Null);
     assert_eq!(person.run("agent.logs", name.clone()).await["lines"], json!([]));
     assert_eq!(person.run("agent.state", name.clone()).await["text"], "7");
-    assert_eq!(person.run("agent.tools", name.clone()).await, json!([]), "it is no MCP server");
+    assert_eq!(person.run("agent.tools", name.clone()).await, json!([]), "it is not an MCP server");
     assert_eq!(person.run("agent.services", name.clone()).await, json!([]), "it is no project");
     let methods = person.run("agent.methods", name.clone()).await;
     assert_eq!((&methods[0]["method"], &methods[0]["calls"]), (&json!("add"), &json!(1)));

@@ -27,12 +27,14 @@ const RETRY_DELAY: Duration = Duration::from_millis(200);
 pub(super) async fn reveal_all(market: Market, host: Host, auction: u64) {
     while let Some(bids) = read_unrevealed(&market, &host, auction) {
         let reveals = bids.iter().map(|bid| reveal(&market, &host, auction, bid));
+        // A bid whose opening is not available now is skipped, and tried again in the next pass.
         let offers: Vec<(Party, AuctionOffer)> =
             join_all(reveals).await.into_iter().flatten().collect();
 
         for batch in offers.chunks(AuctionCommand::MAX_OFFERS) {
             let command = AuctionCommand::Offer { auction, offers: batch.to_vec() };
-            if let Err(error) = market.propose(command, None).await {
+            let idempotency_key = None;
+            if let Err(error) = market.propose(command, idempotency_key).await {
                 tracing::debug!(auction, %error, "bids are not revealed yet");
             }
         }
@@ -59,8 +61,8 @@ struct UnrevealedBid {
     question: BidQuestion,
 }
 
-/// Returns the unrevealed bids of the user of `node` and of `agents`; `None` outside the reveal
-/// phase.
+/// Returns the unrevealed bids that `node`'s user and `agents` have in auction `number`; `None`
+/// outside the reveal phase.
 ///
 /// An empty list is not final, because an agent may restart or arrive during the phase.
 fn unrevealed_bids(
@@ -75,6 +77,8 @@ fn unrevealed_bids(
         return None;
     }
 
+    // Each account is paired with the agent to ask for the opening. The user's account has no
+    // agent.
     let mut bidders = vec![(Account::Owner(node), None)];
     for agent in agents {
         bidders.push((Account::Agent(agent.name.clone()), Some(agent)));
@@ -85,8 +89,9 @@ fn unrevealed_bids(
         let Some(commitment) = auction.unrevealed_commitment(&account) else { continue };
 
         let balance = market_state.ledger().balance(&account);
+        let with_details = true;
         let question = BidQuestion {
-            auction: auction.view(number, clock, true),
+            auction: auction.view(number, clock, with_details),
             you: BidderAccount { account, balance },
         };
         bids.push(UnrevealedBid { agent, commitment, question });

@@ -24,8 +24,8 @@ use crate::decide::market::{Market, TradingParty};
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval at which a falling price is compared with the price limits of the agents.
 const CHECK_INTERVAL: Duration = Duration::from_millis(5);
-/// Maximum number of times that an agent is asked again after a bid beyond its balance.
-const MAX_UNCOVERED_BIDS: u32 = 3;
+/// How often an agent gets another chance after making a bid that it can't afford.
+const MAX_UNAFFORDABLE_BIDS: u32 = 3;
 /// Pause before a failed proposal is repeated.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
@@ -68,8 +68,8 @@ struct BiddingAgents {
 struct BiddingAgent {
     agent: AgentIdentity,
     state: BiddingState,
-    /// Number of bids beyond the agent's balance.
-    uncovered_bids: u32,
+    /// Number of bids that were rejected because the agent had too few credits.
+    unaffordable_bids: u32,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,7 +104,8 @@ impl BiddingAgents {
                 if auction.phase != AuctionPhase::Open {
                     return None;
                 }
-                Some(auction.view(self.auction, clock, true))
+                let with_details = true;
+                Some(auction.view(self.auction, clock, with_details))
             })
             .flatten()?;
 
@@ -128,6 +129,8 @@ impl BiddingAgents {
 
     /// Asks the agents in parallel, and records their responses.
     async fn request_bids(&mut self, host: &Host, view: &AuctionView, agents: Vec<AgentIdentity>) {
+        // Give the agents at most half of the remaining time, so that their bids can still be
+        // committed.
         let half_remaining = Duration::from_millis(view.remaining_ms.unwrap_or(0) / 2);
         let timeout = RESPONSE_TIMEOUT.min(half_remaining);
 
@@ -162,10 +165,11 @@ impl BiddingAgents {
         let asked = u32::try_from(self.agents.len()).unwrap_or(u32::MAX);
 
         let command = AuctionCommand::Asked { auction: self.auction, asked, silent };
-        self.is_recorded = self.market.propose(command, None).await.is_ok();
+        let idempotency_key = None;
+        self.is_recorded = self.market.propose(command, idempotency_key).await.is_ok();
     }
 
-    /// Returns the offers that are ready, in the order of their submission.
+    /// Returns the offers that are ready, in the order in which they should be submitted.
     fn pending_offers(&self, view: &AuctionView) -> Vec<PendingOffer> {
         let current_price = self.price(view);
 
@@ -184,9 +188,9 @@ impl BiddingAgents {
         }
 
         offers.sort_by_key(|pending| match &pending.offer {
-            // The lowest bid goes first.
+            // The lowest bid goes first, so that each bid can outbid the one before it.
             AuctionOffer::Bid(amount) => amount.signed(),
-            // The highest price limit goes first.
+            // The first acceptance wins the lot, so the highest price limit goes first.
             AuctionOffer::Accept(limit) => limit.signed().saturating_neg(),
             AuctionOffer::Commit(_) | AuctionOffer::Reveal { .. } => 0,
         });
@@ -204,7 +208,8 @@ impl BiddingAgents {
                 .collect();
             let command = AuctionCommand::Offer { auction: self.auction, offers };
 
-            match self.market.propose(command, None).await {
+            let idempotency_key = None;
+            match self.market.propose(command, idempotency_key).await {
                 Ok(MarketResponse::Auction(auction::AuctionResponse::Offered(results))) => {
                     self.record_results(chunk, results);
                 }
@@ -234,8 +239,10 @@ impl BiddingAgents {
                     BiddingState::Bidding
                 }
                 // The agent has spent the credits elsewhere: ask for a new bid.
-                Err(AuctionError::Ledger(_)) if bidder.uncovered_bids < MAX_UNCOVERED_BIDS => {
-                    bidder.uncovered_bids += 1;
+                Err(AuctionError::Ledger(_))
+                    if bidder.unaffordable_bids < MAX_UNAFFORDABLE_BIDS =>
+                {
+                    bidder.unaffordable_bids += 1;
                     BiddingState::Bidding
                 }
                 // The price at the time of the log entry was higher than the local estimate. The
@@ -262,9 +269,10 @@ impl BiddingAgents {
             self.agents.values().any(|bidder| matches!(bidder.state, BiddingState::Limit(_)));
 
         tokio::select! {
-            changed = changes.changed() => if changed.is_err() { sleep(RETRY_DELAY).await },
-            () = sleep(CHECK_INTERVAL), if has_limits => {}
-        }
+        // A closed channel fails at once, so pause to keep the caller's loop from spinning.
+                    changed = changes.changed() => if changed.is_err() { sleep(RETRY_DELAY).await },
+                    () = sleep(CHECK_INTERVAL), if has_limits => {}
+                }
     }
 }
 
@@ -284,7 +292,7 @@ fn may_bid(agent: &AgentIdentity, view: &AuctionView) -> bool {
 fn state_after(reply: Option<BidReply>, min_bid: Option<Credits>) -> BiddingState {
     match reply {
         None => BiddingState::Silent,
-        // The agent does not bid more: another request would get the same response.
+        // The agent knew the minimum and bid less, so it has reached its limit. Don't ask it again.
         Some(BidReply::Bid(amount)) if min_bid.is_some_and(|min| amount < min) => {
             BiddingState::Done
         }
@@ -300,7 +308,8 @@ fn state_after(reply: Option<BidReply>, min_bid: Option<Credits>) -> BiddingStat
 
 /// Adds newly started agents, and removes those that left this node.
 ///
-/// The leader rejects all offers of a proposal if one of them is for an agent that runs elsewhere.
+/// The removal matters because offers are proposed in batches, and the leader rejects a whole batch
+/// if one offer is for an agent that runs elsewhere.
 fn update_agents(
     agents: &mut BTreeMap<Name, BiddingAgent>,
     local_agents: impl IntoIterator<Item = AgentIdentity>,
@@ -310,8 +319,8 @@ fn update_agents(
         let name = agent.name.clone();
         let bidder = match old_agents.remove(&name) {
             Some(bidder) if bidder.agent.epoch == agent.epoch => bidder,
-            // A new instance is asked again.
-            _ => BiddingAgent { agent, state: BiddingState::Bidding, uncovered_bids: 0 },
+            // The agent is new or has restarted, so it starts from scratch.
+            _ => BiddingAgent { agent, state: BiddingState::Bidding, unaffordable_bids: 0 },
         };
         agents.insert(name, bidder);
     }

@@ -17,7 +17,8 @@ use serde::{Deserialize, Serialize};
 use super::{HistoryFile, HistoryTier, MetricHistory, frames};
 use crate::rpc::PeerQuery;
 
-/// Maximum bytes of files in a response, which leaves room in the queue for calls to agents.
+/// Maximum bytes of file content in one response. Responses share the send queue with calls to
+/// agents, and must not crowd them out.
 const MAX_UPDATE_LEN: u64 = 256 << 10;
 /// Maximum number of files in a copy. A history has at most 84.
 const MAX_FILES: usize = 128;
@@ -41,10 +42,12 @@ impl PeerQuery for MirrorQuery {
     type Response = MirrorUpdate;
 }
 
+/// Where a file of the copy ends.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct FileEnd {
     len: u64,
-    /// Last bytes. They differ if a power failure has cut either file.
+    /// The file's last bytes. If the owner has other bytes at this position, the files have
+    /// diverged, for example because a power failure truncated one of them.
     tail: Vec<u8>,
 }
 
@@ -67,7 +70,8 @@ struct FilePart {
 }
 
 impl MetricHistory {
-    /// Describes this copy. `was_complete` is the outcome of the previous update.
+    /// Builds the query with which this copy asks the owner for what it lacks. If the previous
+    /// update left the copy complete (`was_complete`), the query covers only the finest tier.
     pub(crate) fn mirror_query(&self, was_complete: bool) -> io::Result<MirrorQuery> {
         let mut files = BTreeMap::new();
         for file in self.newest_files(was_complete)? {
@@ -106,6 +110,7 @@ impl MetricHistory {
             }
         }
 
+        // If the size limit was not reached, nothing had to be left out.
         Ok(MirrorUpdate { expired, parts, is_complete: room > 0 })
     }
 
@@ -117,9 +122,11 @@ impl MetricHistory {
 
         fs::create_dir_all(&self.folder)?;
         for part in &update.parts {
-            // The limits of the tiers add up to twice `max_len`, and the current file of each tier
-            // comes on top.
-            let files = self.newest_files(false)?;
+            // Don't let the owner fill our disk. A valid history stays below three times `max_len`:
+            // the limits of its tiers add up to twice that, and each tier's current file comes on
+            // top.
+            let is_recent_only = false;
+            let files = self.newest_files(is_recent_only)?;
             if files.len() >= MAX_FILES || self.len_of(&files) > 3 * self.max_len {
                 return Err(io::ErrorKind::QuotaExceeded.into());
             }

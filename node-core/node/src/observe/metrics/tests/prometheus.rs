@@ -68,7 +68,7 @@ fn unmeasured_metric_is_omitted() {
 /// The guide lists every exported name.
 #[test]
 fn names_are_documented() {
-    let guide = include_str!("../../../../../../docs/monitor.md");
+    let guide = include_str!("../../../../../../docs/reference/metrics.md");
     let all_metrics: Vec<(Subject, Vec<(Metric, f32)>)> = vec![(
         Subject::Node(NodeId([1; 32])),
         Metric::ALL.iter().map(|metric| (*metric, 1.0)).collect(),

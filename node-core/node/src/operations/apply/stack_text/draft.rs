@@ -1,8 +1,11 @@
 //! Plans for pasted and edited compose texts.
 //!
-//! A *draft* names a text to start from, and the changes that a person has made to it. This module
-//! applies the changes, and reads the result as a plan; it stores nothing. A mistake in the text is
-//! an ordinary outcome that the editor shows, so it is the inner error of a nested `Result`.
+//! A stack's *text* (`StackSources`) is its compose files together with their variables. A *draft*
+//! names a text to start from, and the user's changes to it. This module applies the changes, and
+//! turns the result into a plan; it stores nothing.
+//!
+//! A stack can also be changed by commands that bypass its text. An edit normally preserves these
+//! *outside changes*.
 
 use std::{collections::BTreeMap, env, path::Path};
 
@@ -21,10 +24,14 @@ use ts_rs::TS;
 use super::{StackTextError, StoredStack, file};
 use crate::{NodeHandle, operations::apply::contents};
 
-/// Folder in the home of the node's user that has a folder for each pasted stack.
+/// Folder in the user's home directory in which each pasted stack gets a subfolder.
 const PASTED_STACKS: &str = "covey-stacks";
 
-/// Changes to the compose text of a stack. All that they leave out keeps its stored value.
+/// A plan, or the user's mistake in the text. A mistake is an ordinary outcome that the editor
+/// shows, so it is kept apart from `StackTextError`.
+type PlanOrMistake = Result<ImportPlan, ImportError>;
+
+/// Changes to a stack's compose text. Anything that the draft leaves out keeps its stored value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -48,22 +55,23 @@ pub struct StackDraft {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum DraftBase {
-    /// No text: the draft is that of a pasted stack.
+    /// No text: the user is pasting a new one.
     #[default]
     Empty,
     /// Stored text, which must still have this revision.
     Stored { revision: String },
     /// Files that the stack came from, as they are on the disk.
     File,
-    /// Stored text of this revision, with this computer in place of a home that is no member.
+    /// Like `Stored`, and also makes this computer the stack's home (the computer that its paths
+    /// refer to), because the former home has left the cluster.
     NewHome { revision: String },
 }
 
 /// Text that a draft changes.
 struct BaseText {
-    sources: StackSources,
-    /// Origin of the text.
-    document: ProjectDocument,
+    text: StackSources,
+    /// The file that the text came from, and where the text is stored.
+    metadata: ProjectDocument,
     /// Whether the folder of the stack is on this computer, and may be read.
     disk: DiskAccess,
 }
@@ -73,28 +81,29 @@ pub(crate) async fn plan(
     node: &NodeHandle,
     name: &Name,
     draft: StackDraft,
-) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
-    let BaseText { mut sources, mut document, disk } = base(node, name, &draft.base).await?;
-    let unedited = sources.files_to_write();
+) -> Result<PlanOrMistake, StackTextError> {
+    let BaseText { mut text, mut metadata, disk } = load_base(node, name, &draft.base).await?;
+    let unedited = text.files_to_write();
     let stored = match draft.base {
-        DraftBase::Stored { .. } | DraftBase::NewHome { .. } => sources.stack(),
+        DraftBase::Stored { .. } | DraftBase::NewHome { .. } => text.stack(),
         DraftBase::Empty | DraftBase::File => None,
     };
     let stored_choices = stored.map(|stack| stack.mount_choices).unwrap_or_default();
 
-    edit(&mut sources, &draft);
-    if document.file.is_some() && sources.files_to_write() != unedited {
-        document.is_edited = true;
+    edit(&mut text, &draft);
+    if metadata.file.is_some() && text.files_to_write() != unedited {
+        metadata.is_edited = true;
     }
 
-    let mut plan = match read(node, sources, disk, &draft.base).await? {
+    let mut plan = match plan_text(node, text, disk, &draft.base).await? {
         Ok(plan) => plan,
         Err(error) => return Ok(Err(error)),
     };
 
     let mut contents = contents::read_for(node, &plan).await?;
     if draft.base == DraftBase::Empty || draft.reset == Some(true) {
-        // Outside changes are found by comparison with the stored text. Without it, none are kept.
+        // Discard the outside changes. They are found by comparing the stack with its stored text,
+        // so hiding that text leaves none to preserve.
         contents.texts.clear();
     }
 
@@ -105,7 +114,7 @@ pub(crate) async fn plan(
         return Ok(Err(mistake.into()));
     }
 
-    stack.spec.set_document(Some(document));
+    stack.spec.set_document(Some(metadata));
 
     // Someone else may have written the stored text, so its choice of `data` for a mount does not
     // count as consent on this computer.
@@ -115,10 +124,11 @@ pub(crate) async fn plan(
     });
     stack.mount_choices.extend(draft.mounts.unwrap_or_default());
 
-    // Applying the plan grants all its mounts, but the person sees only the mounts in the text.
-    let stated = bind_mounts(stack);
+    // Applying the plan gives the stack access to all its mounts, but the user has seen only those
+    // in the text. So refuse a bind mount that comes in with the outside changes.
+    let mounts_in_text = bind_mounts(stack);
     contents.keep_outside_changes(stack);
-    if let Some(mount) = bind_mounts(stack).iter().find(|mount| !stated.contains(mount)) {
+    if let Some(mount) = bind_mounts(stack).iter().find(|mount| !mounts_in_text.contains(mount)) {
         let message = format!(
             "the mount {mount} was added to {name} outside its text; add it to the text to keep \
              it, or roll the stack back"
@@ -127,7 +137,7 @@ pub(crate) async fn plan(
     }
 
     if matches!(draft.base, DraftBase::NewHome { .. }) {
-        take_home(node, stack, &contents).await?;
+        become_home(node, stack, &contents).await?;
     }
 
     Ok(Ok(plan))
@@ -148,7 +158,7 @@ fn find_mistake(
     }
 
     if disk == DiskAccess::None
-        && let Some(path) = new_own_path(stack, contents)
+        && let Some(path) = new_mount_in_stack_folder(stack, contents)
     {
         return Some(format!(
             "only the computer with the folder of {name} can create and protect {path}; add this \
@@ -160,7 +170,7 @@ fn find_mistake(
 }
 
 /// Makes this computer the home of a planned stack, and its preferred computer.
-async fn take_home(
+async fn become_home(
     node: &NodeHandle,
     stack: &mut ImportedAgent,
     contents: &ClusterContents,
@@ -190,8 +200,12 @@ fn bind_mounts(stack: &ImportedAgent) -> Vec<String> {
         .collect()
 }
 
-/// Returns a planned mount in the folder of a stack that lies outside all its present mounts.
-fn new_own_path<'a>(stack: &'a ImportedAgent, contents: &ClusterContents) -> Option<&'a str> {
+/// Finds a mount that the plan adds inside the stack's folder, such as `./cache`, and that no
+/// existing mount contains.
+fn new_mount_in_stack_folder<'a>(
+    stack: &'a ImportedAgent,
+    contents: &ClusterContents,
+) -> Option<&'a str> {
     let folder = &stack.sources.as_ref()?.folder;
     let known = contents.agent(&stack.spec.name)?.spec.compose_project()?.mount_sources();
     let planned = stack.spec.compose_project()?.mount_sources();
@@ -203,7 +217,7 @@ fn new_own_path<'a>(stack: &'a ImportedAgent, contents: &ClusterContents) -> Opt
 }
 
 /// Loads the text that a draft changes.
-async fn base(
+async fn load_base(
     node: &NodeHandle,
     name: &Name,
     base: &DraftBase,
@@ -221,8 +235,8 @@ async fn base(
             environment.insert("HOME".to_owned(), home.display().to_string());
 
             let file = folder.join("compose.yaml");
-            let sources = StackSources { file, folder, environment, ..StackSources::default() };
-            Ok(BaseText { sources, document: ProjectDocument::default(), disk: DiskAccess::Read })
+            let text = StackSources { file, folder, environment, ..StackSources::default() };
+            Ok(BaseText { text, metadata: ProjectDocument::default(), disk: DiskAccess::Read })
         }
         DraftBase::Stored { revision } | DraftBase::NewHome { revision } => {
             let stored = stored?;
@@ -232,47 +246,48 @@ async fn base(
 
             let is_local = stored.is_local(node).await?;
             let disk = if is_local { DiskAccess::Read } else { DiskAccess::None };
-            Ok(BaseText { sources: stored.sources, document: stored.document, disk })
+            Ok(BaseText { text: stored.sources, metadata: stored.document, disk })
         }
         DraftBase::File => {
             let stored = stored?;
-            let sources = stored.on_disk(node).await?;
-            let document = ProjectDocument { is_edited: false, ..stored.document };
-            Ok(BaseText { sources, document, disk: DiskAccess::Read })
+            let text = stored.on_disk(node).await?;
+            let metadata = ProjectDocument { is_edited: false, ..stored.document };
+            Ok(BaseText { text, metadata, disk: DiskAccess::Read })
         }
     }
 }
 
 /// Applies the changes of a draft to a text.
-fn edit(sources: &mut StackSources, draft: &StackDraft) {
-    for StackFile { name, text } in draft.files.iter().flatten() {
-        sources.set_file(Path::new(name), text.clone());
+fn edit(text: &mut StackSources, draft: &StackDraft) {
+    for file in draft.files.iter().flatten() {
+        text.set_file(Path::new(&file.name), file.text.clone());
     }
     for StackVariable { file, name, value } in draft.variables.iter().flatten() {
-        let file = if file.is_empty() { sources.dot_env() } else { file.into() };
-        sources.set_variable(&file, name, value.as_deref());
+        let file = if file.is_empty() { text.dot_env() } else { file.into() };
+        text.set_variable(&file, name, value.as_deref());
     }
 
-    sources.profiles.extend(draft.profiles.iter().flatten().cloned());
-    sources.plain.extend(draft.plain.iter().flatten().cloned());
+    text.profiles.extend(draft.profiles.iter().flatten().cloned());
+    text.plain.extend(draft.plain.iter().flatten().cloned());
 
-    // Stored values fill only the gaps of a pasted `.env`.
+    // A pasted `.env` must win over the values kept from the existing stack. So take those values
+    // out, and put back only the ones for variables that are still unset.
     if draft.base == DraftBase::Empty {
-        let stored_values = std::mem::take(&mut sources.environment);
-        sources.add_defaults(stored_values);
+        let stored_values = std::mem::take(&mut text.environment);
+        text.add_defaults(stored_values);
     }
 }
 
-/// Reads the plan of a text.
-async fn read(
+/// Parses a text into a plan.
+async fn plan_text(
     node: &NodeHandle,
-    sources: StackSources,
+    text: StackSources,
     disk: DiskAccess,
     base: &DraftBase,
-) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
-    let mut options = sources.options(disk);
+) -> Result<PlanOrMistake, StackTextError> {
+    let mut options = text.options(disk);
     loop {
-        let compose_file = sources.file.clone();
+        let compose_file = text.file.clone();
         let attempt = options.clone();
         let planned =
             spawn_blocking(move || covey_import::plan_file(&compose_file, &attempt)).await?;
@@ -281,8 +296,8 @@ async fn read(
             Err(error) => error,
         };
 
-        // A file on the disk may name a further file in a folder that is closed to the node's user.
-        // That file is fetched through the container engine for the next attempt.
+        // A compose file may refer to another file that the node's user has no permission to read.
+        // Read that file through the container engine, and try again.
         if let Some(path) = &error.unreadable
             && *base == DraftBase::File
             && !options.files.contains_key(path)
@@ -291,10 +306,10 @@ async fn read(
             continue;
         }
 
-        // People know the files by their names within the folder of the stack.
-        let folder_prefix = sources.folder.join("").display().to_string();
+        // Show paths relative to the stack's folder. Joining "" appends the trailing slash.
+        let folder_prefix = text.folder.join("").display().to_string();
         error.message = error.message.replace(&folder_prefix, "");
-        error.unreadable = error.unreadable.map(|path| sources.label(&path).into());
+        error.unreadable = error.unreadable.map(|path| text.label(&path).into());
         return Ok(Err(error));
     }
 }

@@ -1,7 +1,10 @@
-//! Files that the text of a stack came from.
+//! The compose files on disk that a stack came from.
 //!
-//! An edit changes only the text that the cluster stores, so the user's compose files can fall
-//! behind it. This module compares the two, and writes the files, but only when a person asks.
+//! The cluster stores its own copy of these files and their variables, called the stack's *text*.
+//! An edit changes only that copy, so the files on disk can fall behind. This module compares the
+//! two, and updates the files when the user asks.
+//!
+//! In a `StoredStack`, `sources` is the text, and `document` is metadata about it.
 
 use std::{io, path::Path};
 
@@ -16,8 +19,11 @@ use super::{StackTextError, StoredStack};
 use crate::NodeHandle;
 
 impl StoredStack {
-    /// Returns `true` if this node may use its disk for the paths in the text. A text that another
-    /// member wrote is trusted only if that member could also mount these paths here.
+    /// Returns `true` if this node may read and write the paths in the text on its own disk.
+    ///
+    /// Another member could write a text that names any file on this computer. So the text is
+    /// trusted only if this node wrote it, or if this computer runs any program from the cluster,
+    /// in which case that member could mount the file anyway.
     pub(crate) async fn is_local(&self, node: &NodeHandle) -> Result<bool, StackTextError> {
         let views = node.view_now().await?;
         let runs_any_program = views
@@ -36,7 +42,7 @@ impl StoredStack {
         Ok(self.document.node == Some(node.id()) && is_trusted)
     }
 
-    /// Returns the text as the files on the disk have it.
+    /// Returns the text with each of its files read again from disk.
     pub(super) async fn on_disk(&self, node: &NodeHandle) -> Result<StackSources, StackTextError> {
         if self.document.file.is_none() || !self.is_local(node).await? {
             return Err(StackTextError::NoFile(self.spec.name.clone()));
@@ -47,7 +53,8 @@ impl StoredStack {
             file.text = read(node, path).await?;
         }
 
-        // Stored values only fill the gaps that the files leave.
+        // Values in the files must win over stored values. So take the stored values out, and put
+        // back only the ones for variables that are still unset.
         let environment = std::mem::take(&mut sources.environment);
         sources.add_defaults(environment);
         Ok(sources)
@@ -59,18 +66,19 @@ pub(crate) async fn compare_file(
     node: &NodeHandle,
     name: &Name,
 ) -> Result<Vec<FileDiff>, StackTextError> {
-    let stack = StoredStack::read(node, name, None).await?;
+    let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
     let on_disk = stack.on_disk(node).await?;
     Ok(on_disk.diff(&stack.sources, &stack.spec))
 }
 
-/// Writes the stored text of a stack to its files, if they still differ as the user has `seen`.
+/// Writes a stack's stored text to its files. `seen` is the diff that the user has approved; if
+/// either side has changed since, nothing is written.
 pub(crate) async fn save_file(
     node: &NodeHandle,
     name: &Name,
     seen: &[FileDiff],
 ) -> Result<(), StackTextError> {
-    let stack = StoredStack::read(node, name, None).await?;
+    let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
     let on_disk = stack.on_disk(node).await?;
     if on_disk.diff(&stack.sources, &stack.spec) != seen {
         return Err(StackTextError::Outdated(name.clone()));
@@ -93,19 +101,20 @@ pub(crate) async fn save_file(
     clear_edited(node, name, &stack.document).await
 }
 
-/// Records that the files of a stack have the text `saved`, unless the text has changed again.
+/// Clears the stack's mark for unsaved edits, unless the text has changed again since `saved`.
 async fn clear_edited(
     node: &NodeHandle,
     name: &Name,
     saved: &ProjectDocument,
 ) -> Result<(), StackTextError> {
-    // The record is a new version of the stack, which would abandon an update that is on trial.
+    // Clearing the mark creates a new version of the stack. That would abandon an update in
+    // progress, so the mark stays in that case.
     let agent = name.clone();
     let versions = node.read(move |node| node.spec_versions(&agent)).await?;
     let is_updating =
         versions.iter().any(|version| matches!(version.state, SpecVersionState::Updating { .. }));
 
-    let latest = StoredStack::read(node, name, None).await?;
+    let latest = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
     if latest.document.is_edited && latest.document == *saved && !is_updating {
         let mut spec = AgentSpec::clone(&latest.spec);
         spec.set_document(Some(ProjectDocument { is_edited: false, ..latest.document }));
@@ -115,7 +124,8 @@ async fn clear_edited(
     Ok(())
 }
 
-/// Reads a file, also in a folder that is closed to the node's user; `None` if it does not exist.
+/// Reads a file; `None` if it does not exist. If the node's user lacks permission, the file is read
+/// through the container engine.
 pub(crate) async fn read(node: &NodeHandle, path: &Path) -> Result<Option<String>, StackTextError> {
     let absent = [io::ErrorKind::NotFound, io::ErrorKind::IsADirectory];
     let bytes = node.parts.host.read_path(path).await;

@@ -1,9 +1,9 @@
 //! Storage of compose texts as secrets.
 //!
-//! A text contains the passwords of its stack, so only members that may read all of them may read
-//! the text. A secret is limited in size, so the text is split into *parts*, which the
-//! specification lists in its `ProjectDocument`. The parts are written before the version of the
-//! specification that refers to them.
+//! A stack's *text* is its compose files together with their variables. It contains the stack's
+//! passwords, so only members that may read all of those may read the text. A secret is limited in
+//! size, so the text is split into *parts*, one secret each. The parts are written first, and then
+//! the version of the specification that lists them.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -34,12 +34,17 @@ const UNUSED_TIME: Duration = Duration::from_hours(1);
 #[derive(Debug)]
 pub(crate) struct StoredStack {
     pub(crate) spec: Arc<AgentSpec>,
+    /// Metadata of the text: the file that it came from, and the names of its parts.
     pub(crate) document: ProjectDocument,
+    /// The text itself.
     pub(crate) sources: StackSources,
 }
 
 impl StoredStack {
-    /// Reads a kept version of a stack; for `None`, the version in effect.
+    /// The `version` with which [`Self::read`] returns the version in effect.
+    pub(crate) const IN_EFFECT: Option<u32> = None;
+
+    /// Reads the given version from a stack's history, or the version in effect.
     pub(crate) async fn read(
         node: &NodeHandle,
         name: &Name,
@@ -92,7 +97,8 @@ pub(crate) async fn store(
     let mut document = document.clone();
     document.node = document.node.or(Some(node.id()));
 
-    // The counter makes the specification differ even if only the value of a secret changes.
+    // A new value of a secret shows nowhere in the specification, but has to be rolled out like any
+    // other update. Increasing this counter makes the specification differ.
     let old = contents.agent(&agent.spec.name).map(|old| &old.spec);
     let sets_secrets =
         agent.secrets.iter().any(|secret| !contents.has_secret(&secret.name, &secret.value));
@@ -104,7 +110,7 @@ pub(crate) async fn store(
 
     let is_stored = contents.texts.get(&agent.spec.name) == Some(sources);
     document.parts = match old.and_then(AgentSpec::document) {
-        Some(present) if is_stored => present.parts.clone(),
+        Some(current) if is_stored => current.parts.clone(),
         _ => write_parts(node, &agent.spec, &sources.encode()).await?,
     };
 
@@ -137,7 +143,8 @@ async fn write_parts(
     Ok(parts)
 }
 
-/// Returns the operators that may read all secrets of a stack, whose values its text contains.
+/// Returns the members that may read a stack's text. The text contains the values of the stack's
+/// secrets, so these are the operators that may read every one of those secrets.
 async fn audience_of(node: &NodeHandle, spec: &AgentSpec) -> Result<Audience, AskError> {
     let mut restricted = node.read(Node::secrets).await?;
     restricted.retain(|secret| {
@@ -162,7 +169,8 @@ async fn audience_of(node: &NodeHandle, spec: &AgentSpec) -> Result<Audience, As
     Ok(Audience::Only(readers))
 }
 
-/// Adjusts the readers of each text that has a value of `secret`, whose readers have changed.
+/// Updates the readers of every text that contains the value of `secret`. Called after the
+/// secret's own readers have changed.
 pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Result<(), AskError> {
     let mut specs = node.read(kept_specs).await?;
     specs.retain(|spec| spec.secrets.contains(secret));
@@ -182,8 +190,8 @@ pub(crate) async fn update_readers(node: &NodeHandle, secret: &SecretName) -> Re
     Ok(())
 }
 
-/// Removes the texts of this node that no kept version uses. Texts of other nodes are left alone,
-/// because the version that uses such a text may not have arrived here yet.
+/// Removes the texts that this node wrote and that no version refers to any more. Texts of other
+/// nodes are left alone, because the version that uses such a text may not have arrived here yet.
 async fn remove_unused(node: &NodeHandle) -> Result<(), AskError> {
     let (specs, parts) = node.read(|node| (kept_specs(node), node.text_parts())).await?;
     let used: BTreeSet<&SecretName> = specs
@@ -202,7 +210,7 @@ async fn remove_unused(node: &NodeHandle) -> Result<(), AskError> {
     Ok(())
 }
 
-/// Returns all kept versions of all agents.
+/// Returns every version in the history of every agent.
 fn kept_specs(node: &Node) -> Vec<Arc<AgentSpec>> {
     node.specs().flat_map(|spec| node.kept_specs(&spec.name)).collect()
 }
@@ -220,27 +228,31 @@ pub(crate) async fn outside_changes(
     Ok(contents.outside_changes(spec))
 }
 
-/// Returns the secrets to which the text of `target` gives other values than the present text. A
-/// secret that a person has set since keeps its value.
+/// Returns the secrets that a rollback to `target` has to set, with their values from its text.
+///
+/// A secret that no longer has the value from the current text was set by hand, and is left alone.
 pub(crate) async fn secrets_for_rollback(
     node: &NodeHandle,
     target: &AgentSpec,
 ) -> Result<Vec<(SecretName, SecretValue)>, AskError> {
-    let present_stack = StoredStack::read(node, &target.name, None).await.ok();
+    let current_stack = StoredStack::read(node, &target.name, StoredStack::IN_EFFECT).await.ok();
     let target_text = load(node, target).await?;
 
-    let present = present_stack.and_then(|stack| stated_secrets(&stack.sources));
-    let wanted = target_text.as_ref().and_then(stated_secrets);
-    let (Some(present), Some(wanted)) = (present, wanted) else { return Ok(Vec::new()) };
+    let current_secrets = current_stack.and_then(|stack| secrets_in_text(&stack.sources));
+    let target_secrets = target_text.as_ref().and_then(secrets_in_text);
+    let (Some(current_secrets), Some(target_secrets)) = (current_secrets, target_secrets) else {
+        return Ok(Vec::new());
+    };
 
     let mut secrets = Vec::new();
-    for secret in wanted {
+    for secret in target_secrets {
         let name = secret.name.clone();
-        let stored = node.read(move |node| Some(node.secret_values(&name)?.present)).await?;
+        let actual_value = node.read(move |node| Some(node.secret_values(&name)?.present)).await?;
 
-        let stated = present.iter().find(|stated| stated.name == secret.name);
-        let follows_text = stated.is_none_or(|stated| stored.as_ref() == Some(&stated.value));
-        if follows_text && stored.as_ref() != Some(&secret.value) {
+        let in_current_text = current_secrets.iter().find(|current| current.name == secret.name);
+        let matches_current_text =
+            in_current_text.is_none_or(|current| actual_value.as_ref() == Some(&current.value));
+        if matches_current_text && actual_value.as_ref() != Some(&secret.value) {
             secrets.push((secret.name, secret.value));
         }
     }
@@ -249,6 +261,6 @@ pub(crate) async fn secrets_for_rollback(
 }
 
 /// Returns the secrets to which a text gives values; `None` if it does not describe a stack.
-fn stated_secrets(text: &StackSources) -> Option<Vec<ImportedSecret>> {
+fn secrets_in_text(text: &StackSources) -> Option<Vec<ImportedSecret>> {
     text.stack().map(|stack| stack.secrets)
 }

@@ -1,4 +1,4 @@
-//! Steps of an adoption up to the creation of its agent, and the grants of any applied stack.
+//! Adopts a running Compose project, and grants stacks the use of their folders.
 //!
 //! An *adoption* turns a project that Compose runs into an agent. The data is copied while the old
 //! containers still run, so that the project is down only briefly. Each phase is written to a
@@ -17,11 +17,11 @@ use crate::{
     work::stacks::{StackOperation, StackStep, journal::JournalEntry},
 };
 
-/// Adopts a project as the new agent `spec`, whose secrets are set.
+/// Adopts a project as the new agent `spec`. The caller must have set the agent's secrets.
 ///
 /// # Errors
 ///
-/// Sentences on the cause, and on the state of the project.
+/// Returns a message for the user: what failed, and in which state the project was left.
 pub(crate) async fn adopt(
     commands: &dyn StepCommands,
     spec: &AgentSpec,
@@ -51,7 +51,8 @@ async fn switch(
     operation.record(&JournalEntry::Copy).await?;
     operation.enter(StackStep::Copying);
     node.parts.host.grant(&spec.name, project).await?;
-    operation.precopy(StackStep::Stopping).await?;
+    let step_after_copy = StackStep::Stopping;
+    operation.precopy(step_after_copy).await?;
 
     // The copy may have taken hours, in which a cron job may have updated the stack.
     let engine = ComposeEngine::find().await?;
@@ -64,6 +65,7 @@ async fn switch(
         return Err(io::Error::other("an agent of this name was started meanwhile"));
     }
 
+    // The downtime begins here: `make_way` stops the old containers and frees their names.
     let old_containers = OldContainer::list(&containers, project);
     operation.record(&JournalEntry::Switch(old_containers.clone())).await?;
     engine.make_way(&old_containers).await?;
@@ -87,8 +89,9 @@ async fn check_placement(node: &NodeHandle, spec: &AgentSpec) -> io::Result<()> 
     Ok(())
 }
 
-/// Grants the data mounts of a stack whose home is this node, and copies the new mounts while the
-/// `old` version still runs.
+/// Grants a stack its data mounts, if this node is its home (the computer that its paths refer to).
+/// New mounts are copied to the snapshot store while the `old` version still runs, so that their
+/// first snapshot is quick.
 pub(crate) async fn grant(
     node: &NodeHandle,
     spec: &AgentSpec,
@@ -99,8 +102,8 @@ pub(crate) async fn grant(
         return Ok(());
     }
 
-    // A volume in the node's folder stays there, even if `docker compose up` has since created an
-    // empty volume of that name in the engine.
+    // Leave out the volumes whose data is in Covey's own folder. They must stay there, even if
+    // `docker compose up` has since created an empty volume of the same name in the engine.
     let staying = match old.and_then(AgentSpec::compose_project) {
         Some(old_project) => own_volumes(node, spec, old_project),
         None => Vec::new(),
@@ -117,8 +120,11 @@ pub(crate) async fn grant(
         if old.is_some() {
             host.check_in_place(name, &project).await?;
         }
+        // Forget deleted folders that are no longer mounted, or they would block the update.
         host.drop_missing_places(name, &project).await?;
-        operation.precopy(StackStep::Starting).await
+
+        let step_after_copy = StackStep::Starting;
+        operation.precopy(step_after_copy).await
     };
 
     let result = copy.await;
@@ -128,7 +134,8 @@ pub(crate) async fn grant(
     result
 }
 
-/// Returns the data volumes of `project` that the stack `spec` keeps in the node's own folder.
+/// Returns the data volumes that are stored in Covey's own folder rather than in the engine. These
+/// are the volumes without a grant.
 pub(super) fn own_volumes(node: &NodeHandle, spec: &AgentSpec, project: &Project) -> Vec<String> {
     let grants = node.parts.host.grants(&spec.name);
 
@@ -144,7 +151,7 @@ pub(super) fn own_volumes(node: &NodeHandle, spec: &AgentSpec, project: &Project
     volumes
 }
 
-/// Returns a project with only the mounts whose sources `is_kept` selects.
+/// Returns a copy of `project` with only the mounts for which `is_kept(source)` is `true`.
 pub(super) fn with_sources(project: &Project, is_kept: impl Fn(&str) -> bool) -> Project {
     let mut project = project.clone();
     project.mounts.retain(|source, _| is_kept(source));

@@ -1,4 +1,4 @@
-//! Plans of files on this computer, and their comparison with the engine.
+//! Makes a plan from a local compose file, and checks whether Compose already runs that project.
 //!
 //! A compose file may describe a project that already runs in the container engine. The labels of
 //! its containers then tell how Compose read the file, and the plan becomes an *adoption*: Covey
@@ -18,10 +18,12 @@ use crate::{NodeHandle, operations::apply::stack_text};
 
 /// Maximum number of files that one plan reads through the engine; large stacks include some
 /// dozens.
-const MAX_CLOSED_FILES: usize = 256;
+const MAX_FILES_VIA_ENGINE: usize = 256;
 
-/// Returns the plan of a file. With `options.name`, reads it as Compose did for that project, whose
-/// containers also name the file if `file` is `None`.
+/// Reads a file into a plan.
+///
+/// If `options.name` names an existing Compose project, the file is read with the options that
+/// Compose was given. `file` may then be `None`, because the containers' labels have its path.
 pub(crate) async fn plan_file(
     node: &NodeHandle,
     mut file: Option<PathBuf>,
@@ -45,7 +47,7 @@ pub(crate) async fn plan_file(
         let cause = if containers.is_empty() {
             "no container belongs to a stack of this name, so its compose file is unknown"
         } else {
-            "no container of this stack names its compose file"
+            "no container of this stack says where its compose file is"
         };
         return Err(cause.to_owned().into());
     };
@@ -64,7 +66,7 @@ pub(crate) async fn plan_file(
     read(node, file, &mut options).await
 }
 
-/// Reads a plan, and fetches through the engine the files that are closed to the node's user.
+/// Reads a plan. Files that the node's user has no permission to read are read through the engine.
 async fn read(
     node: &NodeHandle,
     file: PathBuf,
@@ -77,9 +79,10 @@ async fn read(
             .await
             .map_err(|error| error.to_string())?;
 
-        // An attempt fails at the first closed file, which is then fetched for the next attempt.
+        // An attempt fails at the first unreadable file, which is then fetched for the next
+        // attempt.
         let Err(ImportError { unreadable: Some(path), .. }) = &result else { return result };
-        if options.files.contains_key(path) || options.files.len() >= MAX_CLOSED_FILES {
+        if options.files.contains_key(path) || options.files.len() >= MAX_FILES_VIA_ENGINE {
             return result;
         }
 
@@ -88,7 +91,8 @@ async fn read(
     }
 }
 
-/// Returns the profiles of the services that a plan leaves out although they run.
+/// Finds services that are running although the plan leaves them out, and returns the Compose
+/// profiles that would include them.
 fn running_profiles(notes: &ImportNotes, containers: &[ComposeContainer]) -> Vec<String> {
     let mut profiles = Vec::new();
     for note in &notes.0 {
@@ -105,10 +109,11 @@ fn running_profiles(notes: &ImportNotes, containers: &[ComposeContainer]) -> Vec
     profiles
 }
 
-/// Makes an adoption of each new stack in a plan whose containers or volumes are in the engine of
-/// this computer, which has the name `here`. Changes nothing but the plan.
+/// Marks each new stack in `plan` for adoption if the local engine already has its containers or
+/// volumes. `here` is this computer's name. Changes nothing but the plan.
 pub(crate) async fn examine(plan: &mut ImportPlan, contents: &ClusterContents, here: &str) {
     for agent in &mut plan.agents {
+        // Decide from the engine's current state, whatever the plan said before.
         agent.adoption = None;
         if let Some(old) = contents.agent(&agent.spec.name) {
             if let Some(stored) = old.spec.compose_project() {
@@ -154,6 +159,7 @@ async fn compare(agent: &mut ImportedAgent, notes: &ImportNotes) -> io::Result<O
             engine.pin_image(service, container).await?;
         }
 
+        // Files that a container wrote outside its volumes are not adopted, so tell the user.
         let service = container.service.clone();
         match engine.written_paths(container).await.map(WrittenFiles::new) {
             Ok(Some(files)) => {

@@ -1,8 +1,9 @@
 //! Steps of a release up to the removal of its agent.
 //!
-//! A *release* gives a stack back to Compose. The stack returns to its home computer and stops, its
-//! newest data and its text are written to where Compose expects them, and only then is the agent
-//! removed. A journal records what has to be undone if a step fails.
+//! A *release* gives a stack back to Compose. The stack returns to its home, the computer that has
+//! its folder, and stops. Its newest data and its compose files are written to where Compose
+//! expects them, and only then is the agent removed. A journal records what has to be undone if a
+//! step fails.
 
 use std::{io, path::Path};
 
@@ -29,7 +30,7 @@ use crate::{
 ///
 /// # Errors
 ///
-/// Sentences on the cause, and on the state of the stack.
+/// Returns a message for the user: what failed, and in which state the stack was left.
 pub(crate) async fn release(commands: &dyn StepCommands, plan: &ReleasePlan) -> Result<(), String> {
     let name = &plan.spec.name;
     if !plan.preview.obstacles.is_empty() {
@@ -38,6 +39,8 @@ pub(crate) async fn release(commands: &dyn StepCommands, plan: &ReleasePlan) -> 
     }
 
     let stacks = &commands.node().parts.stacks;
+    // `fill_volumes` grants the stack the use of new volumes. Until it uses them, these grants are
+    // only "offers", and this guard keeps them from being withdrawn as unused.
     let _offers = stacks.hold_offers(name).await;
     let first_step = if plan.is_away { StackStep::Returning } else { StackStep::Stopping };
     let operation = stacks
@@ -66,10 +69,12 @@ async fn hand_over(
         was_running,
     };
 
-    operation.record(&journal_entry(Vec::new())).await?;
+    let no_volumes_yet = Vec::new();
+    operation.record(&journal_entry(no_volumes_yet)).await?;
     if plan.is_away {
         bring_home(commands, operation).await?;
     }
+    // Compose will mount the real folders, so the data must be there, not in a copy of Covey's.
     node.parts.host.check_in_place(name, project).await?;
 
     operation.enter(StackStep::Stopping);
@@ -81,11 +86,11 @@ async fn hand_over(
     }
 
     operation.enter(StackStep::HandingOver);
-    let spec = settled_spec(operation, plan).await?;
+    let spec = check_still_releasable(operation, plan).await?;
     let engine = ComposeEngine::find().await?;
     let project = name_volumes(operation, &engine, &spec).await?;
 
-    // Compose cannot use the volumes in the node's folder, so they become volumes of the engine.
+    // Compose cannot use volumes in Covey's own folder, so they are copied into engine volumes.
     let sources = own_volumes(node, &spec, &project);
     let volumes: Vec<String> =
         sources.iter().map(|source| project.engine_source(source).into()).collect();
@@ -97,6 +102,7 @@ async fn hand_over(
     operation.record(&journal_entry(volumes)).await?;
     fill_volumes(node, &engine, &spec, &project, &sources).await?;
 
+    // Make Compose find the same images and anonymous volumes that the stack has used.
     engine.hand_over(&project).await?;
     for (path, text) in &plan.files {
         let result = write_file(node, &plan.folder, path, text).await;
@@ -104,7 +110,7 @@ async fn hand_over(
     }
 
     // The copying takes time, in which someone may have started or edited the stack.
-    settled_spec(operation, plan).await?;
+    check_still_releasable(operation, plan).await?;
     commands.remove_agent(name.clone()).await.map_err(io::Error::other)
 }
 
@@ -114,6 +120,7 @@ async fn bring_home(commands: &dyn StepCommands, operation: &StackOperation) -> 
     commands.move_agent(operation.name.clone(), Some(me)).await.map_err(io::Error::other)?;
     operation.resume().await?;
 
+    // Wait until the agent has started here or was removed. `None` means "keep waiting".
     let arrival = operation
         .await_agent(|agent| match agent {
             Some(agent) if !has_started_on(&agent, me) => None,
@@ -131,7 +138,10 @@ fn has_started_on(agent: &AgentView, node: NodeId) -> bool {
 
 /// Returns the specification of the stopped stack. Fails if the stack was started, moved or edited
 /// since the plan was made.
-async fn settled_spec(operation: &StackOperation, plan: &ReleasePlan) -> io::Result<AgentSpec> {
+async fn check_still_releasable(
+    operation: &StackOperation,
+    plan: &ReleasePlan,
+) -> io::Result<AgentSpec> {
     if let Some(obstacle) = operation.read(obstacles).await?.pop() {
         return Err(io::Error::other(obstacle));
     }
@@ -151,17 +161,18 @@ fn spec_if_stopped_here(node: &Node, name: &Name) -> Option<AgentSpec> {
     node.spec(name).map(|spec| AgentSpec::clone(spec))
 }
 
-/// Returns the project with a name in the engine for each volume, also for those that only an image
-/// declares. The stack learns the names first, so that it finds its data if the release is undone.
+/// Gives every volume a name in the engine, including volumes that only an image declares, and
+/// returns the resulting project. The names are saved in the specification before any data moves,
+/// so that the stack still finds its data if the release is undone.
 async fn name_volumes(
     operation: &StackOperation,
     engine: &ComposeEngine,
     spec: &AgentSpec,
 ) -> io::Result<Project> {
-    let stated = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
-    let project = engine.with_all_volumes(stated).await?;
+    let original = spec.compose_project().ok_or(io::ErrorKind::InvalidInput)?;
+    let project = engine.with_all_volumes(original).await?;
 
-    if project != *stated {
+    if project != *original {
         let spec = AgentSpec { runtime: Runtime::Project(project.clone()), ..spec.clone() };
         operation.execute(Command::UpdateAgent { spec: Box::new(spec) }).await?;
     }
@@ -169,8 +180,8 @@ async fn name_volumes(
     Ok(project)
 }
 
-/// Writes the newest data to the folders and volumes that the stack mounts, after it has created a
-/// volume in the engine for each of `sources`.
+/// Creates an engine volume for each of `sources`, and then writes the newest data to all folders
+/// and volumes that the stack mounts.
 async fn fill_volumes(
     node: &NodeHandle,
     engine: &ComposeEngine,
@@ -188,6 +199,7 @@ async fn fill_volumes(
 
     let new_volumes = with_sources(project, |source| sources.iter().any(|new| new == source));
     let host = &node.parts.host;
+    // `write_back` fills every newly granted folder, so first withdraw older, unused grants.
     host.revoke(&spec.name).await?;
     host.grant(&spec.name, &new_volumes).await?;
     host.write_back(&spec.name).await?;
@@ -196,7 +208,7 @@ async fn fill_volumes(
     host.check_in_place(&spec.name, project).await
 }
 
-/// Writes a file of the stack, and keeps its former text beside it.
+/// Writes a compose or environment file, and keeps a backup of the old file beside it.
 async fn write_file(node: &NodeHandle, folder: &Path, path: &Path, text: &str) -> io::Result<()> {
     let host = &node.parts.host;
     // Through a link, the backup below could become a copy of any file on this computer.

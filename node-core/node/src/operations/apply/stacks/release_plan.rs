@@ -2,7 +2,8 @@
 //!
 //! A *release* gives a stack back to Compose. A person first sees the [`ReleasePreview`], and the
 //! module `release` then carries out the plan. Only the home of a stack, the computer that has its
-//! folder, can release it.
+//! folder, can release it. The stack's *text* is the cluster's copy of its compose files, which may
+//! have been edited since the files on disk were written.
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
@@ -23,13 +24,13 @@ use crate::{
 /// Effects of a release.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ReleasePreview {
-    /// Line for a shell that starts the stack under Compose afterwards.
+    /// Shell command that starts the stack under Compose afterwards.
     pub command: String,
     /// Changes from the files on the disk to the text that last ran.
     pub diffs: Vec<FileDiff>,
-    /// Sentences on further effects.
+    /// Further effects, as sentences for the user.
     pub notes: Vec<String>,
-    /// Sentences on all that prevents the release.
+    /// Reasons why the stack cannot be released now; empty if it can.
     pub obstacles: Vec<String>,
 }
 
@@ -40,7 +41,7 @@ pub(crate) struct ReleasePlan {
     pub(super) spec: Arc<AgentSpec>,
     /// Folder of the compose file.
     pub(super) folder: PathBuf,
-    /// Texts that the release writes, by absolute path.
+    /// New contents of the files that the release writes, by absolute path.
     pub(crate) files: BTreeMap<PathBuf, String>,
     /// `true` if another computer runs the stack, or has its newest data.
     pub(super) is_away: bool,
@@ -49,7 +50,7 @@ pub(crate) struct ReleasePlan {
 impl ReleasePlan {
     /// Plans the release of a stack, and changes nothing.
     pub(crate) async fn new(node: &NodeHandle, name: &Name) -> Result<Self, StackTextError> {
-        let stack = StoredStack::read(node, name, None).await?;
+        let stack = StoredStack::read(node, name, StoredStack::IN_EFFECT).await?;
         let project =
             stack.spec.compose_project().ok_or_else(|| StackTextError::NoText(name.clone()))?;
         let command = up_command(&stack.sources, project.compose_name.as_deref().unwrap_or(""));
@@ -88,7 +89,8 @@ impl ReleasePlan {
         Ok(plan)
     }
 
-    /// Finds the files that differ from the stored text, and notes the changes that the text lacks.
+    /// Finds the files that differ from the stored text, and so have to be written. Also warns of
+    /// changes that were made to the stack outside its text, which Compose will not get.
     async fn compare_files(
         &mut self,
         node: &NodeHandle,
@@ -102,6 +104,7 @@ impl ReleasePlan {
             return Ok(());
         }
 
+        // Compose will see only the files, so leave out the variables that only Covey has stored.
         let mut on_disk = StackSources { environment: BTreeMap::new(), ..stack.sources.clone() };
         for (path, file) in &mut on_disk.files {
             file.text = stack_text::read_file(node, path).await?;
@@ -112,7 +115,7 @@ impl ReleasePlan {
         self.files
             .retain(|path, _| diffs.iter().any(|diff| diff.name == stack.sources.label(path)));
         self.preview.diffs = diffs;
-        self.note_files_of_root(node, &stack.sources).await;
+        self.note_root_owned_files(node, &stack.sources).await;
 
         match stack_text::outside_changes(node, &stack.spec).await {
             Ok(changes) => {
@@ -126,12 +129,13 @@ impl ReleasePlan {
         Ok(())
     }
 
-    /// Warns of files that Compose may be unable to read. A file that Covey creates, as on a new
-    /// home, is private to the owner of its folder.
-    async fn note_files_of_root(&mut self, node: &NodeHandle, sources: &StackSources) {
+    /// Warns of files that belong to root, and that Compose may be unable to read. A file that
+    /// Covey has created is readable only by the owner of its folder, and that owner may be root.
+    async fn note_root_owned_files(&mut self, node: &NodeHandle, sources: &StackSources) {
         let mut paths = Vec::new();
         for path in sources.files_to_write().into_keys() {
-            let probe = node.parts.host.probe_path(&path, 0).await;
+            let max_files = 0; // Only the owner matters, so nothing is counted.
+            let probe = node.parts.host.probe_path(&path, max_files).await;
             let is_owned_by_root = probe.is_ok_and(|probe| probe.owner == 0);
             if is_owned_by_root && File::open(&path).await.is_err() {
                 paths.push(quoted(&path.to_string_lossy()));
@@ -188,8 +192,9 @@ fn is_away_from(me: NodeId, node: &Node, name: &Name) -> bool {
     runs_elsewhere || node.has_data_elsewhere(name)
 }
 
-/// Returns the reasons why the data or the version of a stack is not settled.
+/// Returns the reasons to postpone a release: data that it would lose, or an update in progress.
 pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
+    // A release moves the stack here if necessary, and then removes its agent.
     let next_step = if node.has_data_elsewhere(name) {
         Operation::Move(name.clone())
     } else {
@@ -200,14 +205,14 @@ pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
     let mut obstacles: Vec<String> = at_stake.into_iter().map(|data| data.text).collect();
     if let Some(last) = obstacles.last_mut() {
         *last =
-            format!("{last}. To resolve that, open the tab Data, or run `covey data ls {name}`");
+            format!("{last}. To resolve that, open the Data tab, or run `covey data ls {name}`");
     }
 
     let latest = node.spec_versions(name).into_iter().next();
     let is_updating =
         latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }));
     if is_updating && node.agent(name).is_some_and(|agent| agent.should_run) {
-        obstacles.push("an update is under way: wait for its end".to_owned());
+        obstacles.push("an update is in progress: wait until it finishes".to_owned());
     }
 
     obstacles

@@ -12,7 +12,13 @@ use std::{
 use covey_blobs::{ContentError, ContentStore, FileChange};
 use covey_types::{ContentId, agent::OutsideEdits};
 
-/// Maximum number of files and folders to send. Their paths travel in one shared value.
+/// A path in a snapshot, as the content store encodes it.
+type EncodedPath = Vec<u8>;
+
+/// The paths to take from the edited side, or the reason why the sides cannot be merged.
+type GraftsOrClash = Result<Vec<EncodedPath>, Clash>;
+
+/// Maximum number of files and folders to merge. All their paths must fit in one gossip value.
 const MAX_PATHS: usize = 50;
 
 /// Edited paths, and the way to combine them with the current data.
@@ -20,8 +26,8 @@ const MAX_PATHS: usize = 50;
 pub(super) struct MergePlan {
     /// Edited paths, without those within an added or removed folder.
     pub(super) edited: Vec<PathBuf>,
-    /// Encoded paths to take from the edited side; never empty.
-    pub(super) grafts: Result<Vec<Vec<u8>>, Clash>,
+    /// A list of grafts is never empty, because an empty list would replace all files.
+    pub(super) grafts: GraftsOrClash,
 }
 
 /// Reason why the two sides cannot be combined.
@@ -58,8 +64,9 @@ pub(super) fn plan(
 ) -> Result<MergePlan, ContentError> {
     let mut paths: Vec<PathBuf> = Vec::new();
     for change in store.diff(edits.before.content, edited)? {
-        // The last writes of a crashed instance are not edits. A removal leaves no time behind, so
-        // after a crash it cannot be attributed to the person.
+        // After a crash, the edited side also has the stack's last writes. They are not edits, and
+        // are recognized by their modification times. A removed file has no such time, so any
+        // removal may have been the stack's.
         let is_from_crash = edits.crash.is_some_and(|window| {
             matches!(change, FileChange::Removed(_))
                 || change.file().modified.is_some_and(|time| window.contains(time))
@@ -73,19 +80,19 @@ pub(super) fn plan(
         }
     }
 
-    let own_changes = store.diff(edits.before.content, current)?;
-    let own_paths = own_changes.iter().map(|change| change.file().path.as_path()).collect();
-    let grafts = collect_grafts(store, edited, &paths, &own_paths)?;
+    let stack_changes = store.diff(edits.before.content, current)?;
+    let stack_paths = stack_changes.iter().map(|change| change.file().path.as_path()).collect();
+    let grafts = collect_grafts(store, edited, &paths, &stack_paths)?;
     Ok(MergePlan { edited: paths, grafts })
 }
 
-/// Returns the grafts for `paths` of the tree `edited`. The stack has changed `own_paths`.
+/// Returns the grafts for `paths` of the tree `edited`. The stack has changed `stack_paths`.
 fn collect_grafts(
     store: &ContentStore,
     edited: ContentId,
     paths: &[PathBuf],
-    own_paths: &BTreeSet<&Path>,
-) -> Result<Result<Vec<Vec<u8>>, Clash>, ContentError> {
+    stack_paths: &BTreeSet<&Path>,
+) -> Result<GraftsOrClash, ContentError> {
     let mut grafts = Vec::new();
     for path in paths.iter().take(MAX_PATHS) {
         if let Some(folder) = store.database_around(edited, path)? {
@@ -94,7 +101,7 @@ fn collect_grafts(
 
         // Files that are valid only together, such as a database and its journal, move as a group.
         let group = store.file_group(edited, path)?;
-        if own_paths.iter().any(|own| overlaps(own, path, &group)) {
+        if stack_paths.iter().any(|stack_path| overlaps(stack_path, path, &group)) {
             return Ok(Err(Clash::BothSides(path.clone())));
         }
         grafts.extend(group);
@@ -107,11 +114,11 @@ fn collect_grafts(
     })
 }
 
-/// Returns `true` if a change of the stack at `own` touches the `edited` path or its `group`.
-fn overlaps(own: &Path, edited: &Path, group: &[Vec<u8>]) -> bool {
-    let encoded = own.as_os_str().as_encoded_bytes();
-    own.starts_with(edited)
-        || edited.starts_with(own)
+/// Returns `true` if the stack's change at `stack_path` touches the `edited` path or its `group`.
+fn overlaps(stack_path: &Path, edited: &Path, group: &[EncodedPath]) -> bool {
+    let encoded = stack_path.as_os_str().as_encoded_bytes();
+    stack_path.starts_with(edited)
+        || edited.starts_with(stack_path)
         || group.iter().any(|member| member == encoded)
 }
 

@@ -22,7 +22,7 @@ use crate::runtime::container::engine::{EngineError, no_response, read};
 
 /// Label of a parked container. Its value is the image with the written files, or empty.
 pub(crate) const PARKED_LABEL: &str = "covey.parked";
-/// Addition to the names of a parked container and of its project.
+/// Suffix for the names of a parked container and of its project.
 const PARKED_SUFFIX: &str = "-before-covey";
 /// Time for which parked containers are kept.
 const RETENTION: Duration = Duration::from_hours(7 * 24);
@@ -37,11 +37,12 @@ impl ComposeEngine {
     /// The engine refuses a step. No container is removed before all have their copies.
     pub async fn park(&self, containers: &[OldContainer]) -> io::Result<()> {
         for container in containers {
-            self.copy(container, containers).await.map_err(io::Error::other)?;
+            self.create_parked_copy(container, containers).await.map_err(io::Error::other)?;
         }
 
         for container in containers.iter().rev() {
-            // Podman lets Compose, or a boot, start the container again.
+            // The container was stopped before, but with Podman, Compose or a reboot may have
+            // started it again.
             let _reported_by_the_removal = self.0.stop(&container.id, container.stop_grace).await;
             self.delete(&format!("/containers/{}", container.id)).await?;
         }
@@ -85,7 +86,11 @@ impl ComposeEngine {
     }
 
     /// Creates the parked copy of `old`, which is one of the containers `all`.
-    async fn copy(&self, old: &OldContainer, all: &[OldContainer]) -> Result<(), EngineError> {
+    async fn create_parked_copy(
+        &self,
+        old: &OldContainer,
+        all: &[OldContainer],
+    ) -> Result<(), EngineError> {
         let name = parked_name(old);
         let description: Value = match self.0.get(&format!("/containers/{}/json", old.id)).await {
             // An earlier attempt may have removed the container already.
@@ -93,7 +98,8 @@ impl ComposeEngine {
             result => result?,
         };
 
-        // A placeholder has nothing to keep, and an earlier attempt may have made the copy.
+        // A placeholder (see `release`) has never run, so there is nothing to keep. And if a
+        // container has the copy's name, an earlier attempt has made the copy already.
         let mut labels: BTreeMap<String, String> = field(&description, "/Config/Labels");
         if labels.contains_key(PLACEHOLDER_LABEL) || self.0.state(&name).await.is_ok() {
             return Ok(());
@@ -108,6 +114,7 @@ impl ComposeEngine {
         }
         let image = saved_image.unwrap_or_else(|| field(&description, "/Image"));
 
+        // The engine's list of volumes would only add details that are not used here.
         let mut binds = Vec::new();
         for ComposeMount { source, target, is_writable, .. } in mounts(&description, &[]) {
             let access = if is_writable { "rw" } else { "ro" };
@@ -124,7 +131,8 @@ impl ComposeEngine {
             "HostConfig": { "Binds": binds },
         });
 
-        // An engine does not accept every setting that it reports, and the files matter most.
+        // Try a copy with all settings first. An engine may refuse settings that it has reported
+        // itself; the copy then gets only the essentials, because its files matter most.
         if let Err(error) = self.0.create(&name, &full_copy(&description, &essentials, all)).await {
             tracing::warn!(container = %name, %error, "parked without its ports and networks");
             self.0.create(&name, &essentials).await?;
@@ -160,6 +168,7 @@ fn parked_name(container: &OldContainer) -> String {
 /// Returns the request for a container like the described one, in its first network and without a
 /// restart policy. The fields of `essentials` take precedence.
 fn full_copy(description: &Value, essentials: &Value, all: &[OldContainer]) -> Value {
+    // The empty JSON pointer selects all of `essentials`.
     let mut body: Map<String, Value> = field(description, "/Config");
     body.extend(field::<Map<String, Value>>(essentials, ""));
 
@@ -170,7 +179,8 @@ fn full_copy(description: &Value, essentials: &Value, all: &[OldContainer]) -> V
     // Podman reports the limits under names that it refuses.
     host.remove("Ulimits");
 
-    // The copy gets the original process limit, without the addition that blocks a start.
+    // `switch` has added `PIDS_FENCE` to the process limit to keep the old container from starting.
+    // The copy gets the original limit.
     let pids = field::<i64>(description, "/HostConfig/PidsLimit") % PIDS_FENCE;
     host.insert("PidsLimit".to_owned(), pids.into());
     host.extend(field::<Map<String, Value>>(essentials, "/HostConfig"));

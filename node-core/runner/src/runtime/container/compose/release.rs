@@ -17,18 +17,19 @@ use crate::runtime::container::project::image_volumes::unmounted_paths;
 pub(crate) const PLACEHOLDER_LABEL: &str = "covey.released";
 /// Label of a volume that a release has created for an anonymous volume.
 pub(super) const ANONYMOUS_LABEL: &str = "covey.anonymous";
-/// Entry point of a placeholder. It does not exist, so `docker compose start` shows it in an error.
+/// Entry point of a placeholder. No such program exists, so `docker compose start` fails with an
+/// error that quotes this path, which tells the user what to do instead.
 const PLACEHOLDER_PROGRAM: &str = "/released-by-covey/use-docker-compose-up";
 
 impl ComposeEngine {
-    /// Returns a project with the volumes that its images declare, and with a name in the engine
-    /// for each anonymous volume.
+    /// Returns a copy of the project that also lists the anonymous volumes that its images declare.
+    /// Each anonymous volume gets a name under which it can be created in the engine.
     ///
     /// # Errors
     ///
     /// The engine lacks an image.
-    pub async fn with_all_volumes(&self, stated: &Project) -> io::Result<Project> {
-        let mut project = stated.clone();
+    pub async fn with_all_volumes(&self, original: &Project) -> io::Result<Project> {
+        let mut project = original.clone();
         for (name, service) in &mut project.services {
             let found =
                 self.0.find_image(&service.pinned_image()).await.map_err(io::Error::other)?;
@@ -43,7 +44,7 @@ impl ComposeEngine {
             }
         }
 
-        let prefix = stated.compose_name.as_deref().unwrap_or_default();
+        let prefix = original.compose_name.as_deref().unwrap_or_default();
         for source in anonymous_sources(&project) {
             let name = format!("{prefix}_{source}");
             let record = project.mounts.entry(source).or_default();
@@ -110,7 +111,9 @@ impl ComposeEngine {
                 "Labels": placeholder_labels(project, name),
                 "HostConfig": { "Binds": binds, "NetworkMode": "none" },
             });
-            let container = project.container_name("", name);
+            // The prefix matters only for a project without a Compose name.
+            let no_prefix = "";
+            let container = project.container_name(no_prefix, name);
             self.0.create(&container, &body).await.map_err(io::Error::other)?;
         }
 

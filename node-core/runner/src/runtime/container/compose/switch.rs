@@ -15,10 +15,10 @@ use serde_json::{Value, json};
 use super::{ComposeEngine, description::field};
 use crate::runtime::container::engine::{EngineError, NODE_LABEL, no_response};
 
-/// Ending of the name of a container that has made way for the container of Covey.
+/// Suffix for the name of an old container, which frees the original name for Covey's container.
 pub(crate) const RENAMED_SUFFIX: &str = "-being-adopted";
-/// Addition to the process limit of such a container. Linux refuses limits above 2^22, so the
-/// container cannot start. Docker has no other lock that leaves a container as it is.
+/// Amount that is added to an old container's process limit. Linux refuses limits above 2^22, so
+/// the container cannot start. Docker offers no other way to block a start without recreating it.
 pub(super) const PIDS_FENCE: i64 = 1 << 40;
 
 /// Container of Compose, with all that is needed to bring it back.
@@ -66,7 +66,8 @@ impl ComposeEngine {
     /// The engine refuses a step; [`Self::bring_back`] undoes the earlier ones.
     pub async fn make_way(&self, containers: &[OldContainer]) -> io::Result<()> {
         for container in containers {
-            self.set_restart(container, "no", 0).await.map_err(io::Error::other)?;
+            let max_attempts = 0;
+            self.set_restart(container, "no", max_attempts).await.map_err(io::Error::other)?;
         }
 
         // The reverse order of the start stops each service before the services that it needs.
@@ -81,7 +82,8 @@ impl ComposeEngine {
     }
 
     /// Restores the names and restart policies of containers, and starts those that were running.
-    /// Returns the engine's refusals, against which a retry would not help.
+    /// Returns a message for each container that the engine refuses to restore. These are not
+    /// errors, because a retry would not help.
     ///
     /// # Errors
     ///
@@ -107,20 +109,23 @@ impl ComposeEngine {
 
     async fn restore(&self, container: &OldContainer) -> Result<(), EngineError> {
         let (policy, attempts) = &container.restart;
-        self.set_fence(container, 0).await?;
+        let no_fence = 0;
+        self.set_fence(container, no_fence).await?;
         self.free_name(&container.name).await?;
         self.set_name(container, &container.name).await?;
         self.set_restart(container, policy, *attempts).await?;
 
         if container.was_running {
-            // The engine may still be executing the stop that a crashed node has requested.
+            // If the node crashed during the adoption, the engine may still be stopping the
+            // container, and would ignore a start. Stopping it again waits for that to finish.
             self.0.stop(&container.id, container.stop_grace).await?;
             self.0.start(&container.id).await?;
         }
         Ok(())
     }
 
-    /// Renames an ended container of Covey that still has `name`, as after a boot.
+    /// Makes `name` available again. One of Covey's stopped containers may still have it, for
+    /// example after a reboot, and is then renamed.
     async fn free_name(&self, name: &str) -> Result<(), EngineError> {
         let Some(found) = self.0.find_container(name).await? else { return Ok(()) };
         if found.label(NODE_LABEL).is_none() || found.is_running() {
@@ -145,11 +150,11 @@ impl ComposeEngine {
 
         let path = format!("/containers/{}", container.id);
         let description: Value = self.0.get(&format!("{path}/json")).await?;
-        let present = field::<i64>(&description, "/HostConfig/PidsLimit").max(0);
+        let current_limit = field::<i64>(&description, "/HostConfig/PidsLimit").max(0);
 
         // The remainder drops a fence that is set already, so that this step can be repeated.
-        let limit = present % PIDS_FENCE + fence;
-        if limit != present {
+        let limit = current_limit % PIDS_FENCE + fence;
+        if limit != current_limit {
             let body = json!({ "PidsLimit": limit });
             self.0.call(Method::POST, &format!("{path}/update"), Some(&body)).await?;
         }

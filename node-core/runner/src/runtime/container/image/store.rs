@@ -25,7 +25,7 @@ use crate::{
     },
 };
 
-/// Access of a node to the images of its engine, with its logins for registries.
+/// The images in this node's engine, with access to the logins that are needed to pull more.
 #[derive(Clone, Debug)]
 pub struct ImageStore {
     pub(super) engine: Engine,
@@ -40,7 +40,7 @@ pub struct ImageStore {
 #[error("{0}")]
 pub struct ImageError(String);
 
-/// Entry of the engine's list of containers, reduced to what shows that an image is in use.
+/// A container in the engine's list, with just the fields that show whether its image is in use.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ImageUser {
@@ -55,7 +55,7 @@ pub(super) struct ImageUser {
 /// Newest image under a tag.
 enum NewestImage {
     /// The image that the service already has.
-    Present,
+    Current,
     /// Image with this id, which a person has built or pulled on this computer.
     Local(String),
     /// Image with this digest in the registry.
@@ -91,10 +91,8 @@ impl ImageStore {
 
         for service in project.services.values_mut() {
             let image = service.pinned_image();
-            if service.never_pull
-                && image.hash().is_none()
-                && self.engine.find_image(&image).await?.is_none()
-            {
+            let is_pinned = image.hash().is_some();
+            if service.never_pull && !is_pinned && self.engine.find_image(&image).await?.is_none() {
                 return Err(EngineError::Missing(format!(
                     "the image {} is not on this computer, and must not be pulled: build or load it",
                     image.name
@@ -102,7 +100,7 @@ impl ImageStore {
             }
 
             let local = Box::pin(self.find_or_pull(&image)).await?;
-            if image.hash().is_none() {
+            if !is_pinned {
                 continue;
             }
 
@@ -142,8 +140,8 @@ impl ImageStore {
 
     /// Returns the image of each service of the instance `agent`, pinned to the running image.
     ///
-    /// A standalone container is pinned only to an image from a registry, so that it still follows
-    /// each new local build.
+    /// For an agent that is a single container, a locally built image is left unpinned, so that the
+    /// agent picks up each new build.
     ///
     /// # Errors
     ///
@@ -189,7 +187,7 @@ impl ImageStore {
     /// The registry is unreachable, or refuses.
     pub async fn newer(&self, image: &PinnedImage) -> Result<Option<String>, ImageError> {
         match self.newest(image).await? {
-            NewestImage::Present => Ok(None),
+            NewestImage::Current => Ok(None),
             NewestImage::Local(id) => {
                 let pin = self.engine.pin_of(&image.name, &id).await?;
                 Ok(pin.hash().map(str::to_owned))
@@ -205,10 +203,10 @@ impl ImageStore {
     /// The pull fails.
     pub async fn pull_newer(&self, image: &PinnedImage) -> Result<Option<PinnedImage>, ImageError> {
         let name = &image.name;
-        let present_id = self.engine.find_image(image).await?.map(|local| local.id);
+        let current_id = self.engine.find_image(image).await?.map(|local| local.id);
 
         let pin = match self.newest(image).await {
-            Ok(NewestImage::Present) => return Ok(None),
+            Ok(NewestImage::Current) => return Ok(None),
             Ok(NewestImage::Local(id)) => self.engine.pin_of(name, &id).await?,
             Ok(NewestImage::Remote(digest)) => {
                 let pulled = self.pull(&reference(name, Some(&digest)), name).await?;
@@ -223,7 +221,7 @@ impl ImageStore {
             }
         };
 
-        if pin.id == present_id { Ok(None) } else { Ok(Some(pin)) }
+        if pin.id == current_id { Ok(None) } else { Ok(Some(pin)) }
     }
 
     pub(super) async fn containers(&self) -> Result<Vec<ImageUser>, EngineError> {
@@ -233,27 +231,31 @@ impl ImageStore {
     /// Finds the newest image under the tag of `image`, in the engine or in the registry.
     async fn newest(&self, image: &PinnedImage) -> Result<NewestImage, ImageError> {
         let name = &image.name;
-        let present = self.engine.find_image(image).await?;
+        // The image that the service is pinned to, and the image that has the tag in this engine.
+        let current = self.engine.find_image(image).await?;
         let tagged = self.engine.local_image(name).await?;
 
+        // An image without a digest did not come from a registry. It counts as the service's own
+        // build, unless the service runs a pulled image and the build is not known to be newer.
         let is_local_build = match &tagged {
             Some(tagged) if tagged.digests(name).is_empty() => {
                 image.digest.is_none()
-                    || present.as_ref().is_some_and(|old| tagged.is_newer_than(old))
+                    || current.as_ref().is_some_and(|old| tagged.is_newer_than(old))
             }
             Some(_) => false,
             None => image.remote_reference().is_none(),
         };
         let newer_local = tagged
-            .filter(|new| present.as_ref().is_none_or(|old| new.is_newer_than(old)))
+            .filter(|new| current.as_ref().is_none_or(|old| new.is_newer_than(old)))
             .map(|new| NewestImage::Local(new.id));
 
-        // The registry is not asked about a local build, whose name may belong to a stranger there.
+        // Do not ask the registry about a local build: anyone could have published an unrelated
+        // image under the same name.
         if is_local_build {
-            return Ok(newer_local.unwrap_or(NewestImage::Present));
+            return Ok(newer_local.unwrap_or(NewestImage::Current));
         }
 
-        match self.newest_in_registry(image, present.as_ref()).await {
+        match self.newest_in_registry(image, current.as_ref()).await {
             Ok(newest) => Ok(newest),
             Err(error) => newer_local.ok_or_else(|| {
                 let advice = login_advice(name, &error.to_string());
@@ -262,22 +264,24 @@ impl ImageStore {
         }
     }
 
-    /// Compares the registry's image under the tag of `image` with the engine's copy, `present`.
+    /// Compares the registry's image under the tag of `image` with the engine's copy, `current`.
     async fn newest_in_registry(
         &self,
         image: &PinnedImage,
-        present: Option<&LocalImage>,
+        current: Option<&LocalImage>,
     ) -> Result<NewestImage, ImageError> {
         let name = &image.name;
         let digest = self.engine.remote_digest(name, self.login(name).await.as_ref()).await?;
         if image.digest.as_ref() == Some(&digest)
-            || present.is_some_and(|local| local.digests(name).contains(&digest.as_str()))
+            || current.is_some_and(|local| local.digests(name).contains(&digest.as_str()))
         {
-            return Ok(NewestImage::Present);
+            return Ok(NewestImage::Current);
         }
 
-        // Some engines give a local build a digest, too.
-        let may_be_built = image.digest.is_some() && present.is_some_and(|local| !self.owns(local));
+        // The registry has a different image. But some engines give local builds a digest too, so
+        // an image that this node has not pulled may be such a build. It is only replaced if the
+        // registry knows its digest.
+        let may_be_built = image.digest.is_some() && current.is_some_and(|local| !self.owns(local));
         if may_be_built && !self.is_in_registry(image).await {
             return Err(ImageError::new(
                 "the registry does not know the image that runs; update it by hand once, unless \
@@ -314,6 +318,7 @@ impl ImageStore {
         Ok(pulled)
     }
 
+    /// Returns `true` if the registry confirms that it has `image`.
     async fn is_in_registry(&self, image: &PinnedImage) -> bool {
         let Some(source) = image.remote_reference() else { return false };
         self.engine.remote_digest(&source, self.login(&source).await.as_ref()).await.is_ok()

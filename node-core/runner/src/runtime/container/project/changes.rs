@@ -20,8 +20,8 @@ use crate::runtime::{
 
 /// Returns `true` if an instance of `spec` can take over the containers of `record`.
 ///
-/// If the mounts in the data folder have changed, all services must stop, because only a closed
-/// folder may be rearranged.
+/// That is impossible if the layout of the data has changed, because the data folder can only be
+/// rearranged while no service uses it.
 pub(crate) fn can_attach(record: &StackRecord, spec: &AgentSpec) -> bool {
     let (Some(old), Runtime::Project(new)) = (record.project(), &spec.runtime) else {
         return false;
@@ -36,7 +36,7 @@ pub(crate) fn can_attach(record: &StackRecord, spec: &AgentSpec) -> bool {
 /// Returns the services whose containers already have the settings of `spec`.
 ///
 /// `project` is the project of `spec`, with the names under which the engine knows the images.
-pub(super) async fn unchanged(
+pub(super) async fn unchanged_services(
     engine: &Engine,
     record: &StackRecord,
     spec: &AgentSpec,
@@ -45,16 +45,17 @@ pub(super) async fn unchanged(
     let mut names = BTreeSet::new();
     for (name, entry) in &record.services {
         let Some(service) = project.services.get(name) else { continue };
-        let (old, new) = (reduced(&record.spec, name), reduced(spec, name));
+        let (old, new) = (spec_for_service(&record.spec, name), spec_for_service(spec, name));
         if needs_restart(&old, &new) || entry.halt == Some(Halt::Outdated) {
             continue;
         }
 
-        // When a service is first pinned, the digest usually names the image that already runs.
-        // It may also name an update, so the engine is asked.
+        // The specifications may name the same image in different ways, as when a service is first
+        // pinned to the digest of the image that it runs. Only the engine can tell.
         let has_image = old.runtime.images() == new.runtime.images()
-            || is_image(engine, service, &entry.image).await?;
+            || has_image_id(engine, service, &entry.image).await?;
 
+        // If the previous instance created a container but never started it, it is created again.
         let container = engine.find_container(&entry.id).await?;
         let awaits_first_start =
             entry.halt.is_none() && container.is_some_and(|it| it.started_ns().is_none());
@@ -66,15 +67,16 @@ pub(super) async fn unchanged(
     Ok(names)
 }
 
-/// Removes the services from `kept` that an update replaces although their settings are the same:
-/// those with other secrets, those that have ended, and those that share a replaced container.
+/// Removes the services from `kept` that an update must replace although their settings are the
+/// same. That applies if a service's secrets have new values, if it has ended, or if it shares the
+/// network, memory or processes of a service that is replaced.
 pub(super) fn narrow_for_update(
     kept: &mut BTreeSet<String>,
     record: &StackRecord,
     project: &Project,
     secrets: &[(SecretName, SecretValue)],
 ) {
-    // In the order of the start, a service is decided after the services that it shares with.
+    // In start order, the owner of a shared network is decided before the services that join it.
     for name in project.stages().concat() {
         let (Some(service), Some(entry)) = (project.services.get(name), record.services.get(name))
         else {
@@ -111,13 +113,14 @@ pub(super) fn hash_secrets(
 
     let mut hasher = blake3::Hasher::new();
     for (_, value) in secrets.iter().filter(|(name, _)| alone.secrets().contains(name)) {
+        // The null byte separates the values, so that "ab", "c" differs from "a", "bc".
         hasher.update(value.reveal().as_bytes()).update(&[0]);
     }
     hasher.finalize().to_string()
 }
 
 /// Returns `true` if the image that `service` names has the id `id` in the engine.
-async fn is_image(
+async fn has_image_id(
     engine: &Engine,
     service: &ProjectService,
     id: &str,
@@ -133,7 +136,7 @@ async fn is_image(
 }
 
 /// Reduces a specification to the parts that concern the container of the service `name`.
-fn reduced(spec: &AgentSpec, name: &str) -> AgentSpec {
+fn spec_for_service(spec: &AgentSpec, name: &str) -> AgentSpec {
     let mut spec = spec.clone();
     let Runtime::Project(project) = &mut spec.runtime else { return spec };
 
@@ -152,6 +155,8 @@ fn reduced(spec: &AgentSpec, name: &str) -> AgentSpec {
         .retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));
     spec.ports.retain(|port| alone.target_of(&port.name).is_some());
 
+    // These fields are blanked so that they compare as equal. Secrets are compared by their values
+    // in `narrow_for_update`, and neither the compose text nor the timeouts affect a container.
     spec.secrets.clear();
     spec.set_document(None);
     spec.limits = AgentLimits { start_ms: 0, stop_ms: None, ..spec.limits };
@@ -175,7 +180,8 @@ mod tests {
         let old = stack(json!({ "image": "web:1" }));
         let new = stack(json!({ "image": "web:2", "secrets": ["web/KEY"], "stop_ms": 90_000 }));
 
-        let is_changed = |name| needs_restart(&reduced(&old, name), &reduced(&new, name));
+        let is_changed =
+            |name| needs_restart(&spec_for_service(&old, name), &spec_for_service(&new, name));
 
         assert_eq!(["web", "db"].map(is_changed), [true, false]);
     }

@@ -37,11 +37,11 @@ use crate::runtime::{
     stack_table::{Halt, StackRecord, StackTable, boot_id},
 };
 
-/// Interval of the metrics of a project with one service.
+/// Interval at which a project with one service is measured.
 const SINGLE_MEASURE_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval of the metrics of several services, each of which costs a request.
+/// Longer interval for a project with several services, because each service costs a request.
 const MEASURE_INTERVAL: Duration = Duration::from_secs(5);
-/// Interval of the search for paused services, each of which costs a request.
+/// Interval at which the engine is asked, for each service, whether it is paused.
 const PAUSE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Time without a response from which a container counts as hanging.
 const STATE_TIMEOUT: Duration = Duration::from_secs(45);
@@ -64,11 +64,12 @@ pub(crate) struct ProjectContainers {
     pause: Mutex<Option<Pause>>,
     /// Latest exit of each service that was restarted.
     exits: Mutex<BTreeMap<String, ServiceExit>>,
-    /// Foreign container that writes to the files of the project.
+    /// Container outside of this project that writes to the project's files.
     other_writer: Mutex<Option<OtherWriter>>,
     /// Description of a service that hangs, or is paused for another reason than a snapshot.
     paused_service: Mutex<Option<String>>,
-    /// Ids of the commands in each service whose launch is known to be over.
+    /// For each service, the ids of the `exec` commands that have finished launching. A pause must
+    /// wait for any other command; see `launches`.
     settled_commands: Mutex<BTreeMap<String, BTreeSet<String>>>,
 }
 
@@ -76,7 +77,7 @@ pub(crate) struct ProjectContainers {
 #[derive(Clone, Debug)]
 pub(super) struct ServiceExit {
     pub(super) cause: String,
-    /// Time until which the service counts as crashing; `None` unless the exit is part of a loop.
+    /// Time until which the service is reported as crashing; `None` unless it is in a crash loop.
     pub(super) loops_until: Option<Instant>,
     /// Time by which the service must be ready again.
     pub(super) ready_by: Instant,
@@ -122,7 +123,7 @@ impl ProjectContainers {
         }
     }
 
-    /// Returns the container of a service.
+    /// Returns the container of a service. Its id is empty if the service has no container yet.
     pub(super) fn container(&self, service: &str) -> InstanceContainer {
         let record = self.record();
         let id = record.services.get(service).map_or("", |entry| &entry.id);
@@ -271,16 +272,17 @@ impl ProjectContainers {
 
     /// Reports other containers that write to the files of the project; never returns.
     ///
-    /// If a foreign container is a duplicate of a service, the service is killed, because a
-    /// graceful stop would write its outdated buffers to the files. The service cannot restart
-    /// until the duplicate has ended.
+    /// The other container may be a *duplicate*: a second copy of one of the services, as started
+    /// by `docker compose up`. Covey's copy then gives way, and cannot restart until the duplicate
+    /// has ended. It is killed, because a graceful stop would flush outdated buffers to the files.
     pub(super) async fn watch_writers(self: Arc<Self>, spec: AgentSpec) {
         loop {
+            // The next search begins once this one is done and the engine has had another event.
             tokio::join!(self.engine.next_container_event(), self.yield_to_duplicates(&spec));
         }
     }
 
-    /// Looks for a foreign writer once, and kills the services of which it is a duplicate.
+    /// Looks once for another container that writes to the files, and kills duplicated services.
     async fn yield_to_duplicates(&self, spec: &AgentSpec) {
         let search = self.engine.other_writer(spec, WriterScope::of(spec, self.node));
         let Ok(writer) = search.await else { return };
@@ -374,7 +376,7 @@ fn lasting_fault(
         ServicePhase::Stopped => return status.fault.clone(),
         ServicePhase::Finished if status.fault.is_none() => return None,
         ServicePhase::Finished => {
-            let text = "has ended; restart the agent, or give the service `restart: always`";
+            let text = "has exited; restart the agent, or give the service `restart: always`";
             return Some(text.to_owned());
         }
         _ => {}

@@ -23,11 +23,11 @@ const DEFAULT_TIME: Duration = Duration::from_secs(30);
 const DEFAULT_FAILURES: u32 = 3;
 /// Longest interval until the first success, so that dependent services start soon.
 const START_INTERVAL: Duration = Duration::from_secs(2);
-/// Longest time for which a check delays a snapshot. An engine starts no command in a paused
-/// container, and takes some tenths of a second to start one.
+/// Time for which a check holds off snapshots, so that the engine can launch its command. That
+/// takes some tenths of a second, and fails if the container is paused.
 const LAUNCH_TIME: Duration = Duration::from_secs(2);
 
-/// Health check of a service, completed by the values of its image.
+/// Health check of a service, with the image's values for whatever the compose file leaves out.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct CommandCheck {
     command: Vec<String>,
@@ -44,19 +44,19 @@ impl CommandCheck {
     pub(super) async fn of(
         engine: &Engine,
         image: &str,
-        stated: &ServiceCheck,
+        configured: &ServiceCheck,
     ) -> Result<Option<Self>, EngineError> {
         let description: Value = engine.get(&format!("/images/{image}/json")).await?;
         let image_check = description.pointer("/Config/Healthcheck").unwrap_or(&Value::Null);
-        Ok(Self::merge(stated, image_check))
+        Ok(Self::merge(configured, image_check))
     }
 
-    /// Completes the `stated` check with the values from the `Healthcheck` object of an image.
-    fn merge(stated: &ServiceCheck, image: &Value) -> Option<Self> {
-        let test: Vec<String> = if stated.test.is_empty() {
+    /// Completes the `configured` check with the values from the `Healthcheck` object of an image.
+    fn merge(configured: &ServiceCheck, image: &Value) -> Option<Self> {
+        let test: Vec<String> = if configured.test.is_empty() {
             serde_json::from_value(image.get("Test")?.clone()).ok()?
         } else {
-            stated.test.clone()
+            configured.test.clone()
         };
 
         let (form, words) = test.split_first()?;
@@ -66,9 +66,9 @@ impl CommandCheck {
             _ => return None,
         };
 
-        let interval = merged_time(stated.every_ms, image, "Interval");
-        let timeout = merged_time(stated.timeout_ms, image, "Timeout");
-        let start_period = merged_time(stated.start_period_ms, image, "StartPeriod");
+        let interval = merged_time(configured.every_ms, image, "Interval");
+        let timeout = merged_time(configured.timeout_ms, image, "Timeout");
+        let start_period = merged_time(configured.start_period_ms, image, "StartPeriod");
         let image_failures =
             image_number(image, "Retries").and_then(|retries| u32::try_from(retries).ok());
 
@@ -76,7 +76,7 @@ impl CommandCheck {
             command,
             interval: interval.unwrap_or(DEFAULT_TIME),
             timeout: timeout.unwrap_or(DEFAULT_TIME),
-            failures: stated.failures.or(image_failures).unwrap_or(DEFAULT_FAILURES),
+            failures: configured.failures.or(image_failures).unwrap_or(DEFAULT_FAILURES),
             start_period: start_period.unwrap_or_default(),
         })
     }
@@ -129,9 +129,9 @@ fn image_number(image: &Value, field: &str) -> Option<u64> {
     image.get(field)?.as_u64().filter(|number| *number > 0)
 }
 
-/// Returns the stated time, or else the time in a `field` of the image's health check.
-fn merged_time(stated_ms: Option<u64>, image: &Value, field: &str) -> Option<Duration> {
-    match stated_ms {
+/// Returns the configured time, or else the time in a `field` of the image's health check.
+fn merged_time(configured_ms: Option<u64>, image: &Value, field: &str) -> Option<Duration> {
+    match configured_ms {
         Some(ms) => Some(Duration::from_millis(ms)),
         None => image_number(image, field).map(Duration::from_nanos),
     }

@@ -1,8 +1,9 @@
 //! Sources from which this computer mounts the data of a project.
 //!
-//! Data lies either in the node's own data folder for the agent, or *in place*: in a folder or
-//! volume of the user for which this computer has a grant. A snapshot from another computer can put
-//! symbolic links into both, so the sources are checked before the engine mounts them.
+//! Data lies either in the node's own data folder for the agent, or *in place*: in the user's
+//! original folder or volume. That folder or volume is called a *place*, and the node needs a
+//! permission, a *grant*, to use it. A snapshot from another computer can put symbolic links into
+//! either location, so the sources are checked before the engine mounts them.
 
 use std::{
     collections::BTreeMap,
@@ -37,8 +38,8 @@ impl MountSources {
     ///
     /// # Errors
     ///
-    /// A source is missing, so that the engine would create an empty one. Or a source leads through
-    /// a link, by which a snapshot could mount any folder of the computer.
+    /// A source is missing, and the engine would silently create an empty one. Or its path has a
+    /// symbolic link, with which a snapshot could make the container mount any folder.
     pub(super) fn find(folders: &DataFolders, agent: &Name, project: &Project) -> io::Result<Self> {
         let mut sources = Self::in_folder(folders.path(agent));
         let grants = folders.grants(agent)?;
@@ -46,14 +47,17 @@ impl MountSources {
         folders.places(agent)?;
 
         for source in project.mount_sources() {
+            // Mounts can nest. If `/srv/app` is data, the source `/srv/app/logs` has that root,
+            // and the rest `/logs`. The `key` is the root's path within a snapshot.
             let (root, rest) = project.data_root_of(source);
             let Some(key) = project.data_path(root) else {
-                check_inner_source(folders, project, source)?;
+                check_non_data_source(folders, project, source)?;
                 continue;
             };
 
             if let Some(grant) = grants.iter().find(|grant| grant.data_path == key) {
                 let path = format!("{}{rest}", grant.path.display());
+                // Only the check for links matters here, not the kind of the file.
                 kind_without_links(folders, path.as_ref(), source)?;
                 sources.in_place.insert(source.to_owned(), grant.volume.clone().unwrap_or(path));
             } else if root.starts_with('/') || project.external_volumes.contains(root) {
@@ -95,11 +99,12 @@ impl MountSources {
     }
 }
 
-/// Checks that a source that is not data still leads to the location that was planned for it.
+/// Checks that a mount outside the project's data still resolves to the same path as when the
+/// compose file was applied.
 ///
 /// This matters only if its path passes through a writable place of some stack, because a snapshot
 /// can put links there.
-fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) -> io::Result<()> {
+fn check_non_data_source(folders: &DataFolders, project: &Project, source: &str) -> io::Result<()> {
     let mut writable_grants: Vec<PlaceGrant> = Vec::new();
     for (agent, _) in folders.catalogs() {
         if let Ok(grants) = folders.grants(&agent) {
@@ -124,21 +129,23 @@ fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) ->
         return Ok(());
     }
 
-    let present = folders.reach(|files| files.probe(path, 0))?.path;
-    if present == planned {
+    let max_files = 0;
+    let resolved = folders.reach(|files| files.probe(path, max_files))?.path;
+    if resolved == planned {
         return Ok(());
     }
 
     Err(io::Error::other(format!(
-        "the mount of {source} now leads to {}, and Covey doesn't follow new links. Restore an \
+        "the mount of {source} now points to {}, and Covey doesn't follow new links. Restore an \
          earlier snapshot, or write the new path into the compose file and apply it",
-        present.display()
+        resolved.display()
     )))
 }
 
 /// Returns the kind of the file at `path`. Fails if the path leads through a symbolic link.
 fn kind_without_links(folders: &DataFolders, path: &Path, source: &str) -> io::Result<PathKind> {
-    let probe = folders.reach(|files| files.probe(path, 0))?;
+    let max_files = 0;
+    let probe = folders.reach(|files| files.probe(path, max_files))?;
     if probe.path == path {
         return Ok(probe.kind);
     }

@@ -28,22 +28,24 @@ use crate::runtime::{
     resources::RuntimeResources,
 };
 
-/// Ending of an entry of `extra_hosts` that stands for the computer.
+/// Suffix of an `extra_hosts` entry that points to the computer on which the container runs.
 pub(super) const HOST_GATEWAY: &str = ":host-gateway";
 
-/// Names of the networks for which containers are about to be created. The lock also puts all
-/// creations and removals of networks in order.
-static CLAIMS: Mutex<Vec<Weak<str>>> = Mutex::const_new(Vec::new());
+/// Names of the networks in which containers are about to be created. Such a network looks unused,
+/// so this reservation keeps `clear_networks` from removing it. An entry lapses when its
+/// `ProjectNetworks` is dropped. The lock also serializes all creations and removals of networks.
+static RESERVATIONS: Mutex<Vec<Weak<str>>> = Mutex::const_new(Vec::new());
 
 /// Networks of a project, which the node does not remove while this value lives.
 #[derive(Debug, Default)]
 pub(super) struct ProjectNetworks {
-    /// Address at which each network reaches the node, by key; empty if no service needs one.
+    /// The node's address in each network, by the network's key in the compose file; empty if no
+    /// service connects to the node.
     pub(super) node_addresses: BTreeMap<String, String>,
     /// Route to the node from the default network of the engine.
     pub(super) bridge_route: Option<NodeRoute>,
-    /// Keeps the entries of these networks in `CLAIMS` alive.
-    claims: Vec<Arc<str>>,
+    /// Keeps the entries of these networks in `RESERVATIONS` alive.
+    reservations: Vec<Arc<str>>,
 }
 
 /// Creates the networks that the engine lacks, and lets the node listen in the networks from which
@@ -67,21 +69,24 @@ pub(super) async fn ensure(
         let name: Arc<str> = project.network_name(prefix, key).into();
         let network = definition::with_labels(network, key, project, programs.node);
 
-        // The network may have no container yet, so only the claim keeps it from being removed.
-        let mut claims = CLAIMS.lock().await;
-        claims.retain(|claim| claim.strong_count() > 0);
-        claims.push(Arc::downgrade(&name));
+        // Drop the lapsed reservations, and reserve this network before it is created.
+        let mut reservations = RESERVATIONS.lock().await;
+        reservations.retain(|reservation| reservation.strong_count() > 0);
+        reservations.push(Arc::downgrade(&name));
         let description = engine.ensure_network(&name, &network).await?;
-        drop(claims);
+        drop(reservations);
 
         if needs_node && definition::reaches_computer(&description) {
             let route = engine.route_from(&name).await?;
+            // `stop_listening` finds this key by the agent's name at its start.
             listen(programs, format!("{} {name}", spec.name), &route);
+
+            // A route that needs a special network mode cannot be used from a project's network.
             if route.network_mode.is_none() {
                 networks.node_addresses.insert(key.to_owned(), route.address);
             }
         }
-        networks.claims.push(name);
+        networks.reservations.push(name);
     }
 
     let is_on_bridge = project.services.values().any(|it| it.network == ServiceNetwork::Bridge);
@@ -94,7 +99,8 @@ pub(super) async fn ensure(
     Ok(networks)
 }
 
-/// Lets the node open its ports on the bridge of a route, while the engine creates the containers.
+/// Asks the node to listen on the bridge of `route`, if there is one. Does not wait for that, so
+/// the node opens its ports while the engine creates the containers.
 fn listen(programs: &RuntimeResources, key: String, route: &NodeRoute) {
     let Some(bridge) = route.bridge else { return };
 
@@ -122,7 +128,7 @@ impl Engine {
     ) -> Result<Value, EngineError> {
         let path = format!("/networks/{name}");
         let existing = match self.get::<Value>(&path).await {
-            // The name is compared, because the engine also reads `db` as the beginning of an id.
+            // The engine also matches id prefixes, so a name like `db` can find another network.
             Ok(found) if found.get("Name").and_then(Value::as_str) == Some(name) => Some(found),
             Ok(_) | Err(EngineError::Missing(_)) => None,
             Err(error) => return Err(error),
@@ -180,9 +186,9 @@ impl Engine {
         &self,
         node: NodeId,
     ) -> Result<(), EngineError> {
-        // The lock is held to the end, so that no network is claimed just before its removal.
-        let claims = CLAIMS.lock().await;
-        let claimed: Vec<Arc<str>> = claims.iter().filter_map(Weak::upgrade).collect();
+        // The lock is held to the end, so that no network is reserved just before its removal.
+        let reservations = RESERVATIONS.lock().await;
+        let reserved: Vec<Arc<str>> = reservations.iter().filter_map(Weak::upgrade).collect();
 
         let networks: Vec<Value> =
             self.get(&format!("/networks?filters={}", node_filter(node))).await?;
@@ -194,8 +200,8 @@ impl Engine {
         for network in &networks {
             let Some(name) = network.get("Name").and_then(Value::as_str) else { continue };
 
-            let is_claimed = claimed.iter().any(|claim| **claim == *name);
-            if !is_claimed && !containers.iter().any(|container| is_member(container, name)) {
+            let is_reserved = reserved.iter().any(|reservation| **reservation == *name);
+            if !is_reserved && !containers.iter().any(|container| is_member(container, name)) {
                 // The engine refuses if a container has joined the network meanwhile.
                 let _ = self.call(Method::DELETE, &format!("/networks/{name}"), None).await;
             }
@@ -204,7 +210,8 @@ impl Engine {
     }
 }
 
-/// Returns `true` for an ended container that a node has created, or has parked in an adoption.
+/// Returns `true` for an ended container that Covey no longer needs in its network: one of its own,
+/// or the backup copy of a container that it has taken over from Compose.
 fn is_discarded(container: &Value) -> bool {
     let Some(labels) = container.get("Labels") else { return false };
 

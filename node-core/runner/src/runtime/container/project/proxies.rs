@@ -3,8 +3,9 @@
 //! Traefik reads all containers whenever one starts, ends or changes its health, and leaves out the
 //! paused containers. The end of a pause is no such event, so the route would stay missing.
 //!
-//! A *repair* causes such an event by starting an empty container. No pause may overlap with it, or
-//! the stacks of a computer would keep dropping each other's routes.
+//! A *repair* causes such an event by starting an empty container. If another stack were paused at
+//! that moment, it would lose its routes and need a repair in turn. Pauses and repairs therefore
+//! wait for each other.
 
 use std::time::Duration;
 
@@ -30,8 +31,8 @@ use crate::runtime::container::{
 const REACTION_MS: u64 = 30_000;
 /// Time in which a proxy reacts to the event of a repair. Pauses wait for at least that long.
 const REPAIR_REACTION_MS: u64 = 1_000;
-/// Beginning of the name of the container whose start is the repair.
-const NAME: &str = "covey-refresh";
+/// Prefix of the name of the empty container that a repair starts.
+const REPAIR_NAME_PREFIX: &str = "covey-refresh";
 /// Longest time that pauses and repairs wait for each other, so that no stack can block the others.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -79,6 +80,7 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
         return Ok(());
     }
 
+    // If another stack's pause lasts too long, repair anyway rather than leave the routes missing.
     let Ok(mut last_repair) = timeout(WAIT_TIMEOUT, LAST_REPAIR.write()).await else {
         return cause_event(engine, node).await;
     };
@@ -91,6 +93,8 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
     let start = Instant::now();
     cause_event(engine, node).await?;
     *last_repair = Some(start);
+
+    // The lock is still held, so no pause begins while the proxies read.
     await_reading(engine).await
 }
 
@@ -111,7 +115,7 @@ async fn await_reading(engine: &Engine) -> Result<(), EngineError> {
 
 /// Starts and removes a container that does nothing.
 async fn cause_event(engine: &Engine, node: NodeId) -> Result<(), EngineError> {
-    // The engine's init starts, misses its program, and ends.
+    // With `Init`, the container starts even though its program does not exist, and then exits.
     let request = json!({
         "Image": EMPTY_IMAGE,
         "Entrypoint": ["/none"],
@@ -119,7 +123,7 @@ async fn cause_event(engine: &Engine, node: NodeId) -> Result<(), EngineError> {
         "HostConfig": { "Init": true, "NetworkMode": "none", "CapDrop": ["ALL"] },
     });
 
-    let name = format!("{NAME}-{}", clock::wall().0);
+    let name = format!("{REPAIR_NAME_PREFIX}-{}", clock::wall().0);
     engine.ensure_empty_image().await?;
     engine.create(&name, &request).await?;
 
@@ -139,7 +143,7 @@ fn may_cause_reading(event: &Value, paused_at: Wall) -> bool {
 
     // The event of an earlier repair counts for a shorter time than other events.
     let container = event.pointer("/Actor/Attributes/name").and_then(Value::as_str);
-    let is_repair = container.is_some_and(|name| name.starts_with(NAME));
+    let is_repair = container.is_some_and(|name| name.starts_with(REPAIR_NAME_PREFIX));
     let at_ms = event.get("timeNano").and_then(Value::as_u64).unwrap_or(0) / 1_000_000;
     !is_repair || at_ms + REPAIR_REACTION_MS >= paused_at.0
 }

@@ -41,7 +41,8 @@ use crate::{
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// Longest interval between the checks of the ports of a starting service.
 const PORT_CHECK_INTERVAL: Duration = Duration::from_millis(200);
-/// Longest delay before a restart, so that a service runs soon after a late database or share.
+/// Longest delay before a restart. A service may be crashing because its database or network share
+/// is not up yet, and should recover soon after it is.
 const MAX_RESTART_DELAY: Duration = Duration::from_secs(10);
 /// Number of consecutive exits from which a service counts as crashing.
 const CRASH_LOOP_EXITS: u32 = 3;
@@ -60,7 +61,7 @@ pub(super) struct RunningService<'a> {
     output: Option<Task>,
     cursor: OutputCursor,
     /// `true` if the container has to be started.
-    is_due: bool,
+    needs_start: bool,
 }
 
 /// Consecutive exits of a service, without a long run between them.
@@ -89,7 +90,7 @@ impl<'a> RunningService<'a> {
 
         let is_kept = project.kept.contains(name);
         let halt = project.containers.record().services.get(name).and_then(|entry| entry.halt);
-        let is_due = !is_kept && halt.is_none();
+        let needs_start = !is_kept && halt.is_none();
         if is_kept && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
             // The container may still have earlier values of its secrets, which are masked as well.
             let own_secrets = found.secrets(&service.secrets);
@@ -99,12 +100,13 @@ impl<'a> RunningService<'a> {
             let phase = if has_started { ServicePhase::Running } else { ServicePhase::Starting };
             project.containers.update(name, |status| status.phase = phase);
 
-            // The container is still paused if the watchdog died with the node during a snapshot.
+            // If the node died during a snapshot, the watchdog resumes the container. If the
+            // watchdog died too, the container is still paused.
             let _no_snapshot = project.containers.gate.read().await;
             let _not_paused = container.engine.resume(&container.name).await;
         }
 
-        Self { project, name, service, container, log, output: None, cursor, is_due }
+        Self { project, name, service, container, log, output: None, cursor, needs_start }
     }
 
     /// Runs the service, and executes the commands for it.
@@ -115,9 +117,10 @@ impl<'a> RunningService<'a> {
     /// or it has failed and cannot restart alone.
     pub(super) async fn run(&mut self) -> Result<(), ExitReason> {
         let mut commands = self.containers().commands(self.name);
-        if self.is_due {
+        if self.needs_start {
             self.await_prerequisites(&mut commands).await;
-            // A command waits for this start, which the engine would complete even if cancelled.
+            // Commands must not interrupt this start, because the engine would complete it even if
+            // the request were cancelled.
             self.start().await.map_err(|error| start_error(self.name, error))?;
         }
 
@@ -158,21 +161,23 @@ impl<'a> RunningService<'a> {
             let start = Instant::now();
             let reason = self.run_once().await.map_err(|error| start_error(self.name, error))?;
             self.log.write(LogStream::Host, reason.to_string());
-            self.set(ServicePhase::BackingOff, None);
+            self.set_phase(ServicePhase::BackingOff, None);
 
             if self.has_ended_by_hand().await? {
                 continue;
             }
             if reason.is_clean() && self.service.restart != RestartPolicy::Permanent {
-                let is_missed = is_server(self.project.project, self.name, start.elapsed());
-                self.set_halt(Some(if is_missed { Halt::Quit } else { Halt::Finished })).await;
+                // A set-up step has finished, but a server that exits is reported as a fault.
+                let is_needed = is_server(self.project.project, self.name, start.elapsed());
+                self.set_halt(Some(if is_needed { Halt::Quit } else { Halt::Finished })).await;
                 continue;
             }
 
-            self.is_due = true;
-            self.set(ServicePhase::BackingOff, Some(reason.to_string()));
+            self.needs_start = true;
+            self.set_phase(ServicePhase::BackingOff, Some(reason.to_string()));
 
-            // A restart gives a container new network interfaces, which other services would lack.
+            // A restart gives the container new network interfaces. Services that share its network
+            // would be left with the old ones, so the whole project has to end instead.
             let shares_network = self
                 .project
                 .project
@@ -236,8 +241,9 @@ impl<'a> RunningService<'a> {
         let RunningProject { programs, context, project, .. } = *self.project;
         volumes::check_writers(engine, context.spec, programs.node).await?;
 
-        // A disk may have gone since the container was created.
-        let is_later_start = self.output.is_some() || !self.is_due;
+        // The mounts were checked just before the container's first start. Any later start checks
+        // them again, because a disk may have been unmounted since.
+        let is_later_start = self.output.is_some() || !self.needs_start;
         if is_later_start {
             volumes::check_computer(engine, project, programs.node).await?;
             volumes::find_sources(programs, &context.spec.name, project).await?;
@@ -247,7 +253,7 @@ impl<'a> RunningService<'a> {
         engine.start(name).await?;
         drop(not_paused);
 
-        self.is_due = false;
+        self.needs_start = false;
         self.containers().update(self.name, |status| {
             // The fault of a crash stays visible until the service is ready again.
             if status.phase == ServicePhase::Stopped {
@@ -265,7 +271,7 @@ impl<'a> RunningService<'a> {
         let record = self.containers().record();
         let image = record.services.get(self.name).map_or("", |entry| &entry.image);
         let check = CommandCheck::of(&container.engine, image, &self.service.health).await?;
-        if self.is_due {
+        if self.needs_start {
             self.start().await?;
         }
 
@@ -310,7 +316,8 @@ impl<'a> RunningService<'a> {
         self.project.containers
     }
 
-    fn set(&self, phase: ServicePhase, fault: Option<String>) {
+    /// Sets the phase of the service, and the fault to show; `None` clears the fault.
+    fn set_phase(&self, phase: ServicePhase, fault: Option<String>) {
         self.containers().set_phase(self.name, phase, fault);
     }
 }
@@ -318,8 +325,8 @@ impl<'a> RunningService<'a> {
 /// Returns `true` if clients or the remaining services still need a service that has ended after
 /// `run_time`, and `false` if it was only a set-up step.
 fn is_server(project: &Project, name: &str, run_time: Duration) -> bool {
-    /// Compose files often depend on the mere start of a set-up step, so only its run time tells it
-    /// from a server.
+    /// Longest run time of a set-up step. Compose files often depend on such a step in the same way
+    /// as on a server, so only the run time tells the two apart.
     const MAX_STEP_TIME: Duration = Duration::from_mins(10);
 
     let conditions: Vec<_> = project
@@ -410,7 +417,8 @@ impl ServiceWatcher<'_> {
                 self.log.write(LogStream::Host, failure.clone().unwrap_or_default());
             }
 
-            // Even an observer may read a status, so the output of the check is only in the log.
+            // The check's output may be sensitive, and even members with the observer role can read
+            // a status. So the status gets a fixed text, and the output goes only to the log.
             let is_failing = failure.is_some() && phase != ServicePhase::Running;
             let fault = if is_failing { Some("fails its health check".to_owned()) } else { None };
             self.containers.set_phase(self.name, phase, fault);

@@ -57,8 +57,9 @@ pub(super) async fn prepare(
         kept.len() < project.services.len() || needs_restart(&record.spec, spec)
     };
 
-    // If all containers stay, the checks are skipped, so that they cannot end a working stack.
-    let kept = changes::unchanged(engine, &record, spec, project).await?;
+    // If all containers stay, as after a restart of the node, the checks below are skipped and
+    // missing secrets are tolerated. A failure would only end a stack that works.
+    let kept = changes::unchanged_services(engine, &record, spec, project).await?;
     if !is_update(&kept) {
         let secrets = programs.secrets(&spec.secrets).await.unwrap_or_default();
         return Ok(Preparation { project: project.clone(), secrets, kept, volumes: None });
@@ -74,7 +75,7 @@ pub(super) async fn prepare(
     volumes::check_writers(engine, spec, programs.node).await?;
 
     // The comparison is repeated now that the images are resolved.
-    let mut kept = changes::unchanged(engine, &record, spec, &project).await?;
+    let mut kept = changes::unchanged_services(engine, &record, spec, &project).await?;
     if is_update(&kept) {
         changes::narrow_for_update(&mut kept, &record, &project, &secrets);
     }
@@ -82,7 +83,8 @@ pub(super) async fn prepare(
     Ok(Preparation { project, secrets, kept, volumes: Some(volumes) })
 }
 
-/// Stops and retires the containers that do not stay, and then takes the snapshot of `begin_trial`.
+/// Stops the containers that are not `kept`, and queues their removal. Then awaits `begin_trial`,
+/// which takes the snapshot to which a failed update returns.
 pub(super) async fn clear(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -95,8 +97,8 @@ pub(super) async fn clear(
 
     if !outdated.services.is_empty() {
         let _not_paused = containers.gate.read().await;
-        // The halt comes first, so that after a crash of the node the stop is not mistaken for a
-        // stop by hand.
+        // Record the reason before stopping. If the node crashed in between, it would otherwise
+        // assume that a person had stopped the containers, and leave them off.
         containers.set_halt(|name| !kept.contains(name), Some(Halt::Outdated)).await;
         detached::stop_services(&containers.engine, &programs.stacks, &outdated, context.log)
             .await?;
@@ -125,16 +127,19 @@ pub(super) async fn create(
     let engine = &containers.engine;
     let spec = context.spec;
     let mut record = StackRecord { spec: spec.clone(), ..StackRecord::clone(&containers.record()) };
-    let ports = publish(spec, project, &record).await?;
+    let ports = assign_ports(spec, project, &record).await?;
     let networks = network::ensure(programs, engine, spec, project, &record.prefix).await;
 
-    // If all containers stay, an error of the networks is no reason to end them.
+    // `volumes` is `None` if all containers stay, so nothing has to be created. A failure of
+    // `ensure` is then ignored, because it is no reason to end running containers.
     let Some(volume_record) = volumes else {
         containers.change(|stored| *stored = record).await;
         return Ok(ports);
     };
 
     let networks = networks?;
+
+    // Refuse the start if a service would lose the files in a volume that its image declares.
     if spec.data.is_some() {
         let folder = programs.folders.path(&spec.name);
         let project = project.clone();
@@ -165,6 +170,7 @@ pub(super) async fn create(
             .await
             .map_err(|error| service::start_error(name, error))?;
         record.services.insert(name.to_owned(), entry);
+        // With a new container, the project has to become ready again.
         record.has_started = false;
     }
 
@@ -222,6 +228,7 @@ async fn create_container(
         // The output cursor of an earlier container, if there is one, no longer applies.
         let _ = tokio::fs::remove_file(programs.stacks.cursor_file(&spec.name, name)).await;
     } else {
+        // The guard process kills this container if the node dies.
         programs.spawner()?.guard_container(created.id.clone(), Some(engine.socket.clone())).await;
     }
 
@@ -242,13 +249,14 @@ async fn create_container(
     })
 }
 
-/// Assigns the numbers of the ports; the containers of `record` keep theirs.
-async fn publish(
+/// Chooses a number on this computer for each port. The containers in `record` keep their numbers.
+async fn assign_ports(
     spec: &AgentSpec,
     project: &Project,
     record: &StackRecord,
 ) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    // A number that a kept container holds is not probed, because it would be found in use.
+    // `publish_project` checks that the requested numbers are free, which fails for a number that a
+    // kept container holds. Such a port requests no number, and gets its old one back below.
     let mut probes = spec.ports.clone();
     for probe in &mut probes {
         if kept_number(record, &probe.name).is_some() {
@@ -270,9 +278,10 @@ fn kept_number(record: &StackRecord, port: &str) -> Option<u16> {
     record.services.values().find_map(|service| service.ports.get(port).copied())
 }
 
-/// Returns [`ServiceRecord::data_paths`]. A single container mounts all of the data folder.
+/// Returns the paths in the data folder to which a service can write.
 fn data_paths(project: &Project, service: &ProjectService) -> BTreeSet<String> {
     if project.standalone {
+        // A single container mounts the whole data folder, for which the empty path stands.
         return [String::new()].into();
     }
 

@@ -1,9 +1,10 @@
 //! Record of the volumes that the images declared at the last start.
 //!
 //! If an image declares a volume that the specification does not mount, the node adds an
-//! *anonymous* volume, which is named after the service and the path. No specification shows these
-//! volumes, so only a comparison with this record can refuse an edit that separates a service from
-//! its files. The record is in the data folder, and so follows each move and restore.
+//! *anonymous* volume, which is named after the service and the path. Renaming the service, for
+//! example, would give it a new, empty volume. The specification does not show these volumes, so
+//! the node compares each start with this record, and refuses an edit that would separate a service
+//! from its files. The record is in the data folder, so it is moved and restored with the data.
 
 use std::{collections::BTreeMap, fs, io, path::Path};
 
@@ -15,10 +16,12 @@ use crate::runtime::{container::bind_mounts::has_files, lifecycle::ProgramStartE
 
 /// Name of the record in the data folder.
 const FILE_NAME: &str = ".covey-volumes";
-/// Maximum size of the record in bytes. A standalone container can replace the file.
+/// Maximum size of the record in bytes. The file cannot be trusted, because a standalone container
+/// mounts the data folder and can overwrite it.
 const MAX_SIZE: u64 = 1 << 20;
 
-/// Sources of the writable mounts at the paths that an image declares, by service and path.
+/// For each service, maps the `VOLUME` paths of its image to the sources that are mounted there.
+/// Read-only mounts are left out.
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct VolumeRecord(pub(super) BTreeMap<String, BTreeMap<String, String>>);
 
@@ -34,11 +37,11 @@ impl VolumeRecord {
     /// Stores this record in the data `folder`, in place of the former record. Blocks.
     ///
     /// `project` already mounts the volumes of its images. `granted` lists the data paths whose
-    /// files lie in place, outside of `folder`.
+    /// files are not in `folder`, but still in the user's original folder or volume.
     ///
     /// # Errors
     ///
-    /// A service would not find the files of a volume in the former record, which then stays.
+    /// A service would lose the files of a volume in the former record. That record is then kept.
     pub(super) fn update(
         &self,
         folder: &Path,
@@ -74,13 +77,14 @@ impl VolumeRecord {
                 continue;
             }
 
+            // The volume is no longer mounted, which is harmless if it is empty.
             let is_granted = granted.contains(&format!("{}/{name}", Project::VOLUMES_FOLDER));
             if !is_granted && !has_files(&parent.join(name)) {
                 continue;
             }
 
             let own_parent = if is_granted { None } else { Some(parent.as_path()) };
-            if let Some(user) = self.deprived_service(project, own_parent, service, path) {
+            if let Some(user) = self.service_losing_files(project, own_parent, service, path) {
                 return Err(ProgramStartError::CannotRun(format!(
                     "the service {user} would no longer find the files in {path}: give it the \
                      volume `{name}:{path}`. To give the files up on purpose, first mount them as \
@@ -100,6 +104,7 @@ impl VolumeRecord {
                 continue;
             }
 
+            // The volume is new. Look for a volume that the same service loses at the same time.
             let displaced = former.volumes().find(|old| {
                 old.service == service
                     && !self.has(service, old.source)
@@ -121,7 +126,7 @@ impl VolumeRecord {
         self.0.get(service).is_some_and(|sources| sources.values().any(|other| other == source))
     }
 
-    /// Reads a record. Anything else at its path counts as an empty record.
+    /// Reads a record. A missing, invalid or oversized file counts as empty, and so does a link.
     fn read(file: &Path) -> io::Result<Self> {
         if !fs::symlink_metadata(file).is_ok_and(|it| it.is_file() && it.len() <= MAX_SIZE) {
             return Ok(Self::default());
@@ -137,12 +142,13 @@ impl VolumeRecord {
         })
     }
 
-    /// Returns the service that would continue `service` without its volume at `path`; `None` if
-    /// the service is removed, or a new named volume adopts the files.
+    /// Returns the service that would miss the files which `service` had at `path`: either that
+    /// service itself, or its new name. Returns `None` if the service is removed, or if a new named
+    /// volume *adopts* the files, which happens by renaming the old volume's folder.
     ///
-    /// `parent` is the folder that contains the volume. It is `None` for a volume of the engine,
-    /// which cannot be adopted because it cannot be renamed.
-    fn deprived_service<'a>(
+    /// `parent` is the folder that contains the old volume. It is `None` for a volume of the
+    /// engine, which cannot be renamed.
+    fn service_losing_files<'a>(
         &self,
         project: &'a Project,
         parent: Option<&Path>,

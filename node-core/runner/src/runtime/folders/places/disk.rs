@@ -16,8 +16,10 @@ use serde::{Deserialize, Serialize};
 /// File systems that derive `f_fsid` from their UUID. Others use the device number, or nothing.
 const STABLE_FSID_KINDS: [&str; 5] = ["btrfs", "ext2", "ext3", "ext4", "zfs"];
 
-/// Mounted file system. All fields are empty on systems without a table of mounts, where the mount
-/// point vanishes with its disk.
+/// Identifies a mounted file system.
+///
+/// All fields are empty on systems without a mount table. There, a mount point vanishes with its
+/// disk, so a missing disk already shows as a missing path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct DiskIdentity {
     mount_point: PathBuf,
@@ -40,15 +42,15 @@ impl DiskIdentity {
         }
     }
 
-    /// Checks that `present`, the file system that `path` is on now, is still this file system.
-    pub(super) fn check(&self, present: &Self, path: &Path) -> io::Result<()> {
-        self.check_mounted(present, path)?;
+    /// Checks that `current`, the file system that `path` is on now, is still this file system.
+    pub(super) fn check(&self, current: &Self, path: &Path) -> io::Result<()> {
+        self.check_mounted(current, path)?;
 
-        // The most reliable property that is known decides.
-        let is_same = match (&self.uuid, &present.uuid) {
+        // Compare by the most reliable property that we have: UUID, then `fsid`, then mount point.
+        let is_same = match (&self.uuid, &current.uuid) {
             (Some(own), Some(other)) => own == other,
-            _ if self.fsid.is_some() => self.fsid == present.fsid,
-            _ => self.mount_point == present.mount_point,
+            _ if self.fsid.is_some() => self.fsid == current.fsid,
+            _ => self.mount_point == current.mount_point,
         };
         if is_same {
             return Ok(());
@@ -57,14 +59,15 @@ impl DiskIdentity {
         Err(io::Error::other(format!(
             "the disk at {} is not the one that had {}. Mount that disk, or apply the compose file \
              again if you have replaced it",
-            present.mount_point.display(),
+            current.mount_point.display(),
             path.display()
         )))
     }
 
-    /// Checks that `path` does not lie in the bare mount point of this file system.
-    pub(super) fn check_mounted(&self, present: &Self, path: &Path) -> io::Result<()> {
-        if present.mount_point.starts_with(&self.mount_point) {
+    /// Checks that a disk is still mounted at the recorded mount point. If `/mnt/data` is
+    /// unmounted, for example, then `/mnt/data/db` turns out to be on the file system of `/`.
+    pub(super) fn check_mounted(&self, current: &Self, path: &Path) -> io::Result<()> {
+        if current.mount_point.starts_with(&self.mount_point) {
             return Ok(());
         }
 

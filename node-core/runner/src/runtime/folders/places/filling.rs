@@ -1,8 +1,11 @@
 //! Empty and deleted places, which get their files from the snapshot of the data folder.
 //!
 //! A *place* is a folder, file or volume of the user that is part of a data folder. It is filled
-//! when data moves there from the node's own folder, and when a restore finds it deleted. The
-//! record lists it as unfilled until it is complete, so no scan or start takes it for empty data.
+//! when data moves there from the node's own folder, and when a restore finds it deleted. Until
+//! all files are written, the `PlaceRecord` lists the place as unfilled. Otherwise a scan or a
+//! start after a crash would take the incomplete place for the stack's data.
+//!
+//! A *grant* is the permission to use a place, and its `key` is its path within the data folder.
 
 use std::{
     fs, io,
@@ -15,7 +18,7 @@ use covey_types::{ContentId, Name};
 use super::{DiskIdentity, Grants, PlaceGrant, writing::to_io_error};
 use crate::runtime::folders::DataFolders;
 
-/// The trees before and after a filling.
+/// The content of the data folder before and after its places are filled.
 struct FillingTrees {
     /// Snapshot of the data folder without the places that are filled.
     without: ContentId,
@@ -26,7 +29,8 @@ struct FillingTrees {
 impl PlaceGrant {
     /// Returns `true` if Covey may create the place after its deletion.
     pub(super) fn may_recreate(&self) -> bool {
-        // Without a table of mounts, only the parent folder shows that the disk is there.
+        // We must be sure that the place was deleted, and is not on an unmounted disk. If the grant
+        // could not record its disk, the only evidence is that the parent folder exists.
         let knows_disk =
             self.disk != DiskIdentity::default() || self.path.parent().is_some_and(Path::is_dir);
         // A volume with driver options cannot be recreated: a new volume would have another path.
@@ -73,9 +77,10 @@ impl DataFolders {
         deleted.retain(|_, grant| grant.may_recreate() && grant.is_deleted(&files));
         let Some(first) = deleted.values().next() else { return Ok(Vec::new()) };
 
-        // A filling that cannot succeed would also block the restore of an earlier snapshot.
+        // Check the snapshot first. Once a place is marked as unfilled, every operation tries to
+        // fill it, so a damaged snapshot would even block restoring an earlier one.
         let _guard = self.guard();
-        let is_intact = self.trees_around(name, &deleted).is_ok_and(|trees| {
+        let is_intact = self.filling_trees(name, &deleted).is_ok_and(|trees| {
             self.content
                 .verify_changes(trees.without, trees.whole)
                 .is_ok_and(|damaged| damaged.is_empty())
@@ -100,7 +105,7 @@ impl DataFolders {
         let mut grants = Grants::from([(key.clone(), grant)]);
 
         let places = self.locate_for_filling(&grants)?;
-        let trees = self.trees_around(name, &grants)?;
+        let trees = self.filling_trees(name, &grants)?;
         self.with_update(&places, trees.without, trees.whole, |update| update.check())?;
         self.check_no_container(&places)?;
 
@@ -114,9 +119,11 @@ impl DataFolders {
         self.check_unedited(name)?;
         tracing::info!(agent = %name, "moved data from the node's folder into a place");
 
-        // The place covers the former copy, which is kept if it may have excluded files.
+        // The copy in the node's folder is no longer used. Delete it, unless it may contain files
+        // that are excluded from snapshots, because those were not moved.
         if self.catalog(name).exclude.is_empty() {
             let copy = self.path(name).join(key);
+            // The copy is either a single file or a folder.
             if fs::remove_file(&copy).is_err() {
                 self.remove(&copy)?;
             }
@@ -144,8 +151,9 @@ impl DataFolders {
         }
 
         let _guard = self.guard();
-        let FillingTrees { without, whole } = self.trees_around(name, &grants)?;
+        let FillingTrees { without, whole } = self.filling_trees(name, &grants)?;
         let places = self.locate_for_filling(&grants)?;
+        // An earlier attempt may have been interrupted anywhere between `without` and `whole`.
         self.make_whole(name, &places, whole, without, without, TreeOrigin::Snapshot)?;
 
         self.update_places(name, |record| record.unfilled.retain(|key| !grants.contains_key(key)))
@@ -162,7 +170,7 @@ impl DataFolders {
     }
 
     /// Returns the trees for filling the places of `grants`. The caller holds an eviction guard.
-    fn trees_around(&self, name: &Name, grants: &Grants) -> io::Result<FillingTrees> {
+    fn filling_trees(&self, name: &Name, grants: &Grants) -> io::Result<FillingTrees> {
         let whole = match self.catalog(name).folder_snapshot() {
             Some(snapshot) => snapshot.files.content,
             None => return Err(io::Error::other("it has no snapshot")),

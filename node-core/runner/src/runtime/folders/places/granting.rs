@@ -1,8 +1,12 @@
-//! New grants, and the copy of their files while another program still uses them.
+//! Makes new grants, and copies the granted files into the store ahead of the first snapshot.
 //!
 //! Applying or adopting a stack on this computer *grants* its data mounts: it allows the node to
 //! use these folders, files and volumes as *places*, which are parts of the stack's data folder.
-//! The *pre-copy* stores their files in advance, so that the first snapshot is quick.
+//! The *pre-copy* stores their files while they may still be in use, so that the first snapshot is
+//! quick.
+//!
+//! A new grant is *offered*. It is *active* once a start has mounted its place, and *dormant* when
+//! the stack no longer mounts it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -15,13 +19,13 @@ use covey_blobs::{CopyProgress, PathKind, ScanSource};
 use covey_os::mount_table::MountTable;
 use covey_types::{Name, agent::Project};
 
-use super::{DiskIdentity, Grants, PlaceGrant, STAMPS, create_parents};
+use super::{COUNT_NO_FILES, DiskIdentity, Grants, PlaceGrant, STAMPS, create_parents};
 use crate::runtime::folders::DataFolders;
 
 /// Name of the empty folder that stands for the data folder during a pre-copy.
 const PRECOPY: &str = "precopy";
 
-/// Source of mounts that can be a place.
+/// A volume or host path that a project mounts as data, and that can therefore become a place.
 #[derive(Clone, Debug)]
 pub(crate) struct DataSource<'a> {
     /// Name of a volume in the project, or absolute path.
@@ -30,10 +34,12 @@ pub(crate) struct DataSource<'a> {
     pub(super) writable: BTreeSet<String>,
 }
 
-/// Returns the outermost data mounts of a project, by their path in the data folder.
+/// Returns the outermost data mounts of a project, by their path in the data folder. If it mounts
+/// both `/srv/app` and `/srv/app/db`, for example, only `/srv/app` is returned.
 pub(crate) fn data_sources(project: &Project) -> BTreeMap<String, DataSource<'_>> {
     let mounted = project.mount_sources();
-    // A volume that only an image declares has a record, but no mount.
+    // An image can declare a volume that no service mounts explicitly. Such a volume appears only
+    // in `project.mounts`, and always counts as writable.
     let recorded = project.mounts.keys().map(String::as_str).filter(|it| !it.starts_with('/'));
 
     let mut sources = BTreeMap::new();
@@ -68,7 +74,7 @@ impl DataFolders {
                 None => continue,
             };
 
-            // `examine` fills in the kind and the disk.
+            // `complete_grant` fills in the kind and the disk.
             let request = PlaceGrant {
                 data_path: data_path.clone(),
                 path,
@@ -79,13 +85,14 @@ impl DataFolders {
                 writable,
                 may_fill: self.has_own_copy(name, &record, &data_path),
             };
-            let grant = self.examine(name, request, record.active.get(&data_path))?;
+            let grant = self.complete_grant(name, request, record.active.get(&data_path))?;
             grants.insert(data_path, grant);
         }
         check_separate_volumes(&grants)?;
 
         self.update_places(name, |record| {
-            // An active place may have moved with its engine, or be on a replaced disk.
+            // Update the active grants too: the user may have moved the engine's folder with its
+            // volumes, or replaced a disk.
             for (key, grant) in &grants {
                 if let Some(active) = record.active.get_mut(key) {
                     active.path.clone_from(&grant.path);
@@ -96,12 +103,13 @@ impl DataFolders {
             // All grants are offered, because the active grants may belong to a removed stack of
             // this name.
             record.offered.extend(grants);
+            // `narrow_offers` ties the offers to the stack's data once the request has ended.
             record.offered_set = None;
         })
     }
 
-    /// Makes the grants dormant whose places are gone, unless `project` mounts them. Returns `true`
-    /// if there were any.
+    /// Finds places that have disappeared and that `project` no longer mounts, and makes their
+    /// grants dormant. Returns `true` if there were any.
     pub(crate) fn drop_missing_places(&self, name: &Name, project: &Project) -> io::Result<bool> {
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
@@ -146,8 +154,8 @@ impl DataFolders {
             self.check_room(name, &added)?;
         }
 
-        // The active places are scanned too. They would otherwise lose the stamps by which the next
-        // scan recognizes their unchanged files.
+        // Each scan overwrites the stamp file, which lets the next scan skip unchanged files. So
+        // the active places are scanned too, or all their files would have to be read again.
         grants.retain(|_, grant| self.outside().and_then(|files| grant.locate(&files)).is_ok());
         grants.append(&mut added);
 
@@ -167,12 +175,15 @@ impl DataFolders {
         };
 
         let _guard = self.guard();
-        let stored = self.content.scan_data(name, source, None).map_err(io::Error::other)?;
+        let previous_tree = None;
+        let stored =
+            self.content.scan_data(name, source, previous_tree).map_err(io::Error::other)?;
         self.content.keep(&precopy_owner(name), &[stored.content]).map_err(io::Error::other)?;
 
         self.remove(&folder)
     }
 
+    /// Lets the store delete the pre-copied files, as far as no snapshot uses them.
     pub(super) fn free_precopy(&self, name: &Name) -> io::Result<()> {
         self.content.release(&precopy_owner(name)).map_err(io::Error::other)
     }
@@ -180,7 +191,7 @@ impl DataFolders {
     /// Checks a requested grant, and completes it with the real path, kind and disk of its place.
     ///
     /// A missing place is created, unless it already has an `active` grant.
-    fn examine(
+    fn complete_grant(
         &self,
         name: &Name,
         grant: PlaceGrant,
@@ -192,13 +203,13 @@ impl DataFolders {
 
         let files = self.outside()?;
         let mut probe = match active {
-            Some(_) => files.probe(&grant.path, 0)?,
+            Some(_) => files.probe(&grant.path, COUNT_NO_FILES)?,
             None => self.resolve_path(&grant.path)?,
         };
         let table = MountTable::read();
         let disk = DiskIdentity::of(&probe, &table);
 
-        let own_folder = files.probe(&self.root, 0)?.path;
+        let own_folder = files.probe(&self.root, COUNT_NO_FILES)?.path;
         if own_folder.starts_with(&probe.path) || probe.path.starts_with(&own_folder) {
             return Err(refuse("it overlaps Covey's own folder"));
         }
@@ -206,8 +217,9 @@ impl DataFolders {
             return Err(refuse(&format!("the disk at {} is not mounted", point.display())));
         }
 
-        // People move the whole folder of their engine, with all volumes. Any other link to a
-        // volume may come from a container or a snapshot.
+        // A granted path normally must not change. The exception is a volume, because users do move
+        // the engine's whole folder, often leaving a link. We accept a link only if it still leads
+        // to `<volume>/_data`: any other link may have been planted by a container or a snapshot.
         let may_move = grant.volume.as_ref().is_some_and(|volume| {
             probe.links.is_empty() || probe.path.ends_with(format!("{volume}/_data"))
         });
@@ -226,6 +238,7 @@ impl DataFolders {
             PathKind::Missing if grant.volume.is_some() => {
                 return Err(refuse("the engine keeps this volume where Covey cannot see it"));
             }
+            // The data that will move here from the node's folder is a single file.
             PathKind::Missing if self.own_kind(name, &grant) == PathKind::File => {
                 if let Some(parent) = probe.path.parent() {
                     files.create_folder(parent)?;
@@ -242,7 +255,8 @@ impl DataFolders {
         Ok(PlaceGrant { path: probe.path, kind: probe.kind, disk, ..grant })
     }
 
-    /// Refuses places that the store has no room for, before hours of copying.
+    /// Fails if the places would not fit into the store, so that the user does not learn that only
+    /// after hours of copying.
     fn check_room(&self, name: &Name, grants: &Grants) -> io::Result<()> {
         let files = self.outside()?;
         let mut size: u64 = 0;
@@ -250,7 +264,7 @@ impl DataFolders {
             size += files.probe(&grant.path, u64::MAX)?.size;
         }
 
-        // An earlier attempt may have stored most of the files.
+        // Only the first attempt is refused, because an earlier one may have stored most files.
         let is_first = !self.agent_path(name).join(STAMPS).exists();
         let deficit = self.content.deficit(size).map_err(io::Error::other)?;
         if is_first && deficit > 0 {

@@ -1,8 +1,9 @@
-//! Paths from a compose file, in which containers, snapshots and other users may have put links.
+//! Safe access to the paths in a compose file, which may lead through untrusted symbolic links.
 //!
-//! Such a link could make the node read or write any file of the computer. The node therefore does
-//! not follow a link that leads out of a *place*, a folder that holds the data of a stack. A path
-//! is resolved once, and then opened without following links, so a later swap leads nowhere.
+//! A container, a snapshot or another user can plant a link, such as `data/config -> /etc`, to make
+//! the node read or write any file of the computer. The node therefore does not follow a link that
+//! leads out of a *place*, a folder that holds a stack's data. A path is resolved once, and then
+//! opened without following links, so a link that is planted after the check has no effect.
 
 use std::{
     io::{self, ErrorKind},
@@ -12,6 +13,7 @@ use std::{
 use covey_blobs::PathProbe;
 use covey_types::agent::Project;
 
+use super::COUNT_NO_FILES;
 use crate::runtime::folders::DataFolders;
 
 /// User id of `root`.
@@ -24,7 +26,8 @@ impl DataFolders {
         self.reach(|files| files.read(&target))
     }
 
-    /// Overwrites a file of the stack in `folder`, or creates it with its parent folders.
+    /// Writes a file that belongs to a stack, and creates missing parent folders. `folder` is the
+    /// stack's folder.
     pub(crate) fn write_path(&self, folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let target = self.writable_path(folder, path)?;
         self.reach(|files| {
@@ -35,7 +38,7 @@ impl DataFolders {
         })
     }
 
-    /// Resolves the path of a file of the stack in `folder`.
+    /// Resolves `path` for writing. `folder` is the folder of the stack that the file belongs to.
     ///
     /// Only links on the way to that folder are followed. A link of a user other than `root` must
     /// also lead to that user's own files.
@@ -54,15 +57,19 @@ impl DataFolders {
         Ok(probe.path)
     }
 
-    /// Checks that no link in a place has redirected a bind mount of `project` since its plan.
+    /// Checks that no link in a place has redirected one of the project's bind mounts since the
+    /// compose file was applied.
     pub(crate) fn check_mount_links(&self, project: &Project) -> io::Result<()> {
         for (source, record) in &project.mounts {
             if !source.starts_with('/') {
                 continue;
             }
-            let Ok(probe) = self.reach(|files| files.probe(source.as_ref(), 0)) else { continue };
+            let Ok(probe) = self.reach(|files| files.probe(source.as_ref(), COUNT_NO_FILES)) else {
+                continue;
+            };
 
-            // A changed path is refused only if a link in a place has caused the change.
+            // The path now leads elsewhere. `resolve_path` fails if a link in a place is the cause,
+            // and any other cause is fine.
             let planned = Path::new(record.real_path.as_ref().unwrap_or(source));
             if probe.path != planned {
                 self.resolve_path(source.as_ref())?;
@@ -71,9 +78,10 @@ impl DataFolders {
         Ok(())
     }
 
-    /// Describes `path`; fails if a link leads out of a place that is, or was, writable.
+    /// Resolves the links in `path`. Fails if one of them leads out of a place that any stack can
+    /// write to, or could write to in the past.
     pub(crate) fn resolve_path(&self, path: &Path) -> io::Result<PathProbe> {
-        let probe = self.reach(|files| files.probe(path, 0))?;
+        let probe = self.reach(|files| files.probe(path, COUNT_NO_FILES))?;
 
         for (name, _) in self.catalogs() {
             let record = self.place_record(&name).unwrap_or_default();
@@ -96,7 +104,7 @@ impl DataFolders {
 
 fn refusal(link: &str, target: &Path) -> io::Error {
     let text = format!(
-        "{link} leads to {}, and Covey doesn't follow it; use the real path",
+        "{link} points to {}, and Covey doesn't follow it; use the real path",
         target.display()
     );
     io::Error::new(ErrorKind::InvalidData, text)

@@ -1,8 +1,9 @@
 //! Finds the mounts that need a new grant, and withdraws offered grants that stay unused.
 //!
 //! A *grant* allows the node to use a folder, file or volume of the user as a *place* for the data
-//! of a stack. The plan for a compose file shows which grants it needs. A new grant is only
-//! *offered* until a start uses it, and must not allow more than the stack in effect needs.
+//! of a stack. Before a compose file is applied, the user is shown which grants it needs. A new
+//! grant is only *offered* until a start uses it. Offers are cut back to what the stack really
+//! mounts, so that no unused permission stays behind.
 
 use std::{
     collections::BTreeMap,
@@ -16,7 +17,7 @@ use covey_types::{
     agent::{DataSetId, Project},
 };
 
-use super::{DiskIdentity, PlaceGrant, data_sources};
+use super::{COUNT_NO_FILES, DiskIdentity, PlaceGrant, data_sources};
 use crate::runtime::folders::DataFolders;
 
 /// Reason why a data mount needs a new grant.
@@ -31,8 +32,8 @@ pub enum GrantNeed {
 }
 
 impl DataFolders {
-    /// Returns the sources of `project` for which [`Self::grant`] would permit more than now, apart
-    /// from new volumes. `volumes` has the folders of the engine's volumes.
+    /// Returns the mount sources of `project` that need a new grant, each with the reason. New
+    /// volumes are not listed. `volumes` maps each of the engine's volumes to its folder.
     pub(crate) fn grant_needs(
         &self,
         name: &Name,
@@ -43,6 +44,8 @@ impl DataFolders {
 
         let mut needs = BTreeMap::new();
         for source in project.mount_sources() {
+            // Nested mounts share the grant of the outermost one. `key` and `path` say where that
+            // outermost mount and this mount lie within the data folder.
             let (root, _) = project.data_root_of(source);
             let (Some(key), Some(path)) = (project.data_path(root), project.data_path(source))
             else {
@@ -60,7 +63,7 @@ impl DataFolders {
                 needs.insert(source.to_owned(), need);
             } else if let Some(grant) = record.active.get(&key) {
                 let has_moved =
-                    volumes.get(source).is_some_and(|folder| self.has_left(grant, folder));
+                    volumes.get(source).is_some_and(|folder| self.has_volume_moved(grant, folder));
                 if has_moved || self.is_on_other_disk(grant) {
                     needs.insert(source.to_owned(), GrantNeed::Disk);
                 }
@@ -87,8 +90,8 @@ impl DataFolders {
         names
     }
 
-    /// Ties the offered grants to the data set of a stack, and withdraws all grants and write
-    /// permissions that its current `project` does not use.
+    /// Withdraws all offered grants and write permissions that `project` does not use. The
+    /// remaining offers are tied to `set`, so that a later stack of this name cannot use them.
     pub(crate) fn narrow_offers(
         &self,
         name: &Name,
@@ -96,6 +99,7 @@ impl DataFolders {
         project: &Project,
     ) -> io::Result<()> {
         let sources = data_sources(project);
+        // A stack uses places only on its home, the computer that its paths refer to.
         let is_home = project.home == Some(self.node);
 
         let mut needs_precopy = true;
@@ -111,7 +115,8 @@ impl DataFolders {
                 is_home
             });
 
-            // The pre-copy has the files of all offers, so it is freed if any offer is withdrawn.
+            // The files of all offers were stored in advance as one tree, the *pre-copy*. If any
+            // offer is withdrawn, we have to drop that tree as a whole.
             needs_precopy = former_count > 0 && former_count == record.offered.len();
             record.offered_set = if record.offered.is_empty() { None } else { Some(set) };
         })?;
@@ -121,7 +126,9 @@ impl DataFolders {
 
     /// Returns `true` if a disk is mounted at the place, but not the disk that was granted.
     fn is_on_other_disk(&self, grant: &PlaceGrant) -> bool {
-        let Ok(probe) = self.reach(|files| files.probe(&grant.path, 0)) else { return false };
+        let Ok(probe) = self.reach(|files| files.probe(&grant.path, COUNT_NO_FILES)) else {
+            return false;
+        };
         let disk = DiskIdentity::of(&probe, &MountTable::read());
 
         let is_mounted = grant.disk.check_mounted(&disk, &grant.path).is_ok();
@@ -129,7 +136,8 @@ impl DataFolders {
     }
 
     /// Returns `true` if the `folder` of a volume is no longer the granted one.
-    fn has_left(&self, grant: &PlaceGrant, folder: &Path) -> bool {
-        self.reach(|files| files.probe(folder, 0)).is_ok_and(|probe| probe.path != grant.path)
+    fn has_volume_moved(&self, grant: &PlaceGrant, folder: &Path) -> bool {
+        self.reach(|files| files.probe(folder, COUNT_NO_FILES))
+            .is_ok_and(|probe| probe.path != grant.path)
     }
 }

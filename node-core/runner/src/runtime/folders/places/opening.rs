@@ -1,9 +1,12 @@
-//! Changes of the set of places: at a start with other mounts, and at the end of a data set.
+//! Adds and drops places when a stack starts with other mounts, or when its data is given up.
 //!
-//! A *place* is a folder, file or volume of the user that is part of a data folder, and its *key*
-//! is its path in that data folder. A start activates the grants of the places that it mounts, and
-//! makes the other grants dormant. The node's *own copy* is data for a key that lies in the node's
-//! folder instead of a place; it moves into the place only if the place is empty.
+//! - A *place* is a folder, file or volume of the user that is part of a data folder. Its *key* is
+//!   its path within that data folder.
+//! - A *grant* is the permission to use a place. A new grant is *offered*. A start makes the grants
+//!   of the places that it mounts *active*, and the formerly active ones *dormant*.
+//! - The node's *own copy* is data for a key that lies in the node's folder, because the mount had
+//!   no grant so far. It moves into the place only if the place is empty.
+//! - A *data set* identifies a stack's data. A new stack of the same name has another data set.
 
 use std::{collections::BTreeSet, io};
 
@@ -18,10 +21,12 @@ use crate::runtime::folders::{
     DISCARDED, DataFolders, FILES, FileOwners, FolderUse, SnapshotContext, files_of, rename_away,
 };
 
-/// State to which a data folder is brought.
+/// Describes what a data folder should contain when it is opened for an instance.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::runtime::folders) struct FolderRequest<'a> {
+    /// The snapshot to start from.
     pub(in crate::runtime::folders) start: &'a DataStart,
+    /// Patterns of the files that snapshots leave out.
     pub(in crate::runtime::folders) exclude: &'a [String],
     pub(in crate::runtime::folders) owners: FileOwners,
 }
@@ -47,7 +52,8 @@ impl PlaceRecord {
 
     /// Returns the grants that `project` uses; fails if it needs more rights than they give.
     pub(super) fn used_by(&self, project: &Project) -> io::Result<Grants> {
-        // No mount names the volumes that only an image declares, so their grants stay in use.
+        // An image can declare volumes that the compose file does not mention. The loop below could
+        // miss them, so we start with their grants.
         let mut used = self.active.clone();
         used.retain(|key, _| may_be_image_volume(project, key));
 
@@ -103,6 +109,8 @@ impl DataFolders {
         let used = record.used_by(project)?;
         self.locate(&used)?;
 
+        // If the folder lacks the snapshot to start from, for example because the stack has run on
+        // another node, that snapshot has to be written to the places.
         let must_write = start.snapshot.is_some() && !self.has_folder_for(name, start);
         if must_write {
             self.include_written_places(name, start, &used)?;
@@ -119,8 +127,8 @@ impl DataFolders {
             });
         }
 
-        // The trial of an update begins only after the change, so that the snapshot to which a
-        // failed update returns has the added places.
+        // If this start is an update, hide that for now. A failed update is rolled back to the
+        // snapshot from its beginning, and that snapshot has to include the added places.
         let start = &DataStart { trial: None, before_update: None, ..start.clone() };
         let request = FolderRequest { start, ..request };
         if must_write {
@@ -139,7 +147,8 @@ impl DataFolders {
         }
     }
 
-    /// Fails if the next start would use the node's own copy of a bind mount of `project`.
+    /// Checks that the next start will use each bind mount at its real path, and not the node's own
+    /// copy of it.
     pub(crate) fn check_in_place(&self, name: &Name, project: &Project) -> io::Result<()> {
         let record = self.place_record(name)?;
         for (key, mount) in data_sources(project) {
@@ -179,7 +188,7 @@ impl DataFolders {
         }
 
         self.expect_owners(name, FileOwners::Containers)?;
-        self.write_closed(name, &mut folder, start)?;
+        self.restore_while_stopped(name, &mut folder, start)?;
 
         let mut used = record.offered;
         used.extend(record.active.clone());
@@ -196,14 +205,14 @@ impl DataFolders {
         match occupied.first() {
             None => Ok(()),
             Some(grant) => Err(io::Error::other(format!(
-                "{} has other files than the stack. Move them away, and try again",
+                "{} contains files that differ from the stack's. Move them away, and try again",
                 grant.path.display()
             ))),
         }
     }
 
     /// Brings a folder that no instance uses to the snapshot of `start`.
-    fn write_closed(
+    fn restore_while_stopped(
         &self,
         name: &Name,
         folder: &mut FolderUse,
@@ -216,12 +225,13 @@ impl DataFolders {
 
         let exclude = &self.catalog(name).exclude.clone();
         let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
+        // Opening writes the files, and the snapshot marks the folder as unused again.
         self.open_folder(name, folder, request)?;
         self.snapshot_stopped(name, folder)
     }
 
-    /// Gives up the data folder and its grants. Except for their repair, the places are neither
-    /// read nor written, because Compose may use them again.
+    /// Gives up the data folder and its grants. An interrupted write is still repaired. Apart from
+    /// that, the places are neither read nor written, because Compose may be using them again.
     pub(in crate::runtime::folders) fn end_grants(
         &self,
         name: &Name,
@@ -234,7 +244,8 @@ impl DataFolders {
         if catalog.folder.is_some() && self.folder_exists(name)? {
             self.check_unused(name)?;
             self.snapshot_own_part(name)?;
-            self.stash_unsaved(name, &[])?;
+            let no_extra_patterns = &[];
+            self.stash_unsaved(name, no_extra_patterns)?;
             self.remove(&path.join(DISCARDED))?;
             rename_away(&path, FILES)?;
         }
@@ -242,7 +253,7 @@ impl DataFolders {
         folder.scanned = None;
 
         self.update_places(name, |record| {
-            // A new stack of this name may have its offers already.
+            // Clear the record, but keep offers that were made for a new stack of this name.
             let PlaceRecord { offered, offered_set, set, .. } = std::mem::take(record);
             if offered_set.is_none() || offered_set != set {
                 record.offered = offered;
@@ -254,7 +265,8 @@ impl DataFolders {
         self.remove(&path.join(DISCARDED))
     }
 
-    /// Snapshots the node's own part of the folder, with the places as they were last seen.
+    /// Takes a snapshot without reading the places: only the node's own folder is scanned, and the
+    /// files of the places are taken from the previous snapshot.
     fn snapshot_own_part(&self, name: &Name) -> io::Result<()> {
         let _guard = self.guard();
         let path = self.path(name);
@@ -288,6 +300,7 @@ impl DataFolders {
     ) -> io::Result<()> {
         let dormant = self.place_record(name)?.dormant;
 
+        // A dormant place was in use on the other node if the snapshot contains it.
         let mut resumed = BTreeSet::new();
         if let Some(snapshot) = &start.snapshot {
             let tree = snapshot.files.content;
@@ -310,7 +323,8 @@ impl DataFolders {
         })
     }
 
-    /// Makes `used` the places of a folder that needs no write, and leaves it closed.
+    /// Makes `used` the active grants, and takes a snapshot with their places. The caller has
+    /// already written the snapshot to start from, if that was necessary.
     ///
     /// Data that lies in the node's own folder moves only into an empty place. Returns the grants
     /// that stay offered because both the place and the node's folder have files.
@@ -362,20 +376,23 @@ impl DataFolders {
 
     /// Returns `true` if the node's own copy can move into the place of `grant`.
     fn can_fill(&self, name: &Name, grant: &PlaceGrant) -> io::Result<bool> {
+        // Counting a single entry is enough to tell whether a folder is empty.
         let probe = self.outside()?.probe(&grant.path, 1)?;
         let is_empty_file = probe.kind == PathKind::File && probe.size == 0;
         let is_empty = is_empty_file || probe.is_empty_folder();
         Ok(is_empty && grant.kind == self.own_kind(name, grant))
     }
 
-    /// Returns `true` for a read-only place with files, which prevail over the node's own copy.
+    /// Returns `true` if the place is read-only and already has files. The stack then uses these
+    /// files, and the node's own copy is ignored.
     fn replaces_copy(&self, name: &Name, grant: &PlaceGrant) -> bool {
         !grant.is_writable()
             && grant.kind == self.own_kind(name, grant)
             && matches!(self.can_fill(name, grant), Ok(false))
     }
 
-    /// Returns the kind of the node's own copy that may move into the place of `grant`.
+    /// Returns whether the node's own copy for `grant` is a file or a folder. Returns `Missing` if
+    /// there is no copy, or if the grant does not allow moving it into the place.
     pub(super) fn own_kind(&self, name: &Name, grant: &PlaceGrant) -> PathKind {
         let may_move = grant.may_fill || grant.writable.contains(&grant.data_path);
         match self.path(name).join(&grant.data_path).symlink_metadata() {

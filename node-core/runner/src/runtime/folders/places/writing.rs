@@ -3,9 +3,10 @@
 //! A *place* is a folder, file or volume of the user that is part of a data folder. It cannot be
 //! replaced by a rename, so its files are changed one by one, after an *intent* has been recorded.
 //!
-//! The write of the catalog commits. Until then, a crash or an error brings the places back to the
-//! snapshot that the catalog names, before anything reads or uses them. Places that another program
-//! has changed meanwhile stay as they are, and become a conflict.
+//! The transaction commits when the agent's catalog records the new version. After a crash or an
+//! error before that, the places are rolled back before anything reads or uses them. If another
+//! program has changed them meanwhile, a rollback would destroy its changes. They then stay as they
+//! are, and the user has to resolve the conflict. A *tree* is a folder's content in the store.
 
 use std::{
     cell::Cell,
@@ -29,20 +30,22 @@ use crate::runtime::folders::{
 /// Interval at which a long write looks for containers that have started on its files.
 const CONTAINER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Record of a write during which the places equal no snapshot.
+/// Undo record of a write in progress, during which the places are a mixture of two trees.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct WriteIntent {
-    /// Tree to which the places are brought unless the write is committed.
+    /// Tree to roll back to.
     fallback: ContentId,
     /// Tree that is being written.
     target: ContentId,
-    /// Version whose opening commits the write.
+    /// The write is committed once the catalog shows the folder in use at this version or later.
     commit: Version,
 }
 
 impl DataFolders {
-    /// Changes the places from their fresh snapshot to `snapshot`. The caller commits by
-    /// opening its version, and then calls [`Self::repair_places`].
+    /// Writes `snapshot` to the places, which must just have been snapshotted themselves.
+    ///
+    /// The caller then commits by recording the new version in the catalog, and calls
+    /// [`Self::repair_places`] to clear the intent.
     pub(in crate::runtime::folders) fn write_places(
         &self,
         name: &Name,
@@ -99,7 +102,8 @@ impl DataFolders {
         self.check_places_unused(name)
     }
 
-    /// Makes a data folder with places whole again after a crash. The caller holds its lock.
+    /// Finishes or undoes whatever a crash has left half done in a data folder with places. The
+    /// caller holds the folder's lock.
     pub(in crate::runtime::folders) fn repair_places(&self, name: &Name) -> io::Result<()> {
         let active = self.place_record(name)?.active;
         if active.is_empty() {
@@ -153,11 +157,13 @@ impl DataFolders {
             .is_some_and(|folder| folder.is_open() && folder.version.descends_from(&commit));
 
         if !is_committed {
-            // The target of a replacement is no snapshot before its commit.
+            // Work out which tree the stack will not continue with. If the target is a recorded
+            // snapshot, the next start writes it again. But the target of a replacement, such as a
+            // restore, is recorded only by its commit, so the stack then stays with the fallback.
             let is_recorded = catalog.tips().any(|tip| tip.version.descends_from(&commit));
-            let unused = if is_recorded { fallback } else { target };
+            let abandoned = if is_recorded { fallback } else { target };
             let places = self.places(name)?;
-            self.make_whole(name, &places, fallback, target, unused, TreeOrigin::OwnScan)?;
+            self.make_whole(name, &places, fallback, target, abandoned, TreeOrigin::OwnScan)?;
             tracing::info!(agent = %name, "abandoned an uncommitted write to places");
         }
 
@@ -165,18 +171,20 @@ impl DataFolders {
         self.content.release(&intent_owner(name)).map_err(io::Error::other)
     }
 
-    /// Brings places that are a mixture of the trees `goal` and `other` to `goal`.
+    /// Repairs places that an interrupted write has left as a mixture of the trees `goal` and
+    /// `other`, by writing `goal`.
     ///
-    /// If another program has changed the places, nothing is written, and the whole folder is
-    /// recorded as edits. The base of these edits is `unused`: whichever of the two trees the stack
-    /// does not continue with. A merge of the edits thus takes no file of that tree along.
+    /// If another program has changed the places, nothing is written. The whole folder is then
+    /// recorded as edits, which the user can merge or discard. The edits are computed relative to
+    /// `abandoned`, the tree that the stack does not continue with. That way, files left over from
+    /// that tree do not count as edits, and a merge does not bring them back.
     pub(super) fn make_whole(
         &self,
         name: &Name,
         places: &[OutsidePlace],
         goal: ContentId,
         other: ContentId,
-        unused: ContentId,
+        abandoned: ContentId,
         origin: TreeOrigin,
     ) -> io::Result<()> {
         self.check_places_unused(name)?;
@@ -185,7 +193,7 @@ impl DataFolders {
 
         self.with_update(places, present.content, goal, |update| {
             if !update.has_foreign_changes(other)? {
-                // An undo needs only the room that it had before.
+                // A rollback skips the check for disk space, because its files did fit before.
                 if origin == TreeOrigin::Snapshot {
                     update.check()?;
                 }
@@ -194,7 +202,7 @@ impl DataFolders {
 
             let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
             let capture = self.capture(present, context)?;
-            let before = files_of(self.content.summary(unused)?);
+            let before = files_of(self.content.summary(abandoned)?);
             let edits = OutsideEdits { before, crash: None, is_undone: false };
             if !self.catalog(name).is_unchanged(&present) {
                 self.update(name, |catalog| catalog.capture_conflict(&capture, edits))?;

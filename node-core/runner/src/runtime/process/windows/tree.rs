@@ -37,7 +37,8 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval of the checks that killed processes have vanished, which takes milliseconds.
 const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Trees of all hosts in this process, which stand in for the process groups of a Unix kernel.
+/// All process trees by their ids. Callers identify a program by a number, like a Unix process
+/// group, and this map leads from that number to the job object.
 static TREES: Mutex<BTreeMap<i32, Weak<ProcessTree>>> = Mutex::new(BTreeMap::new());
 
 /// Id of the first process of a program, which identifies its tree.
@@ -53,7 +54,8 @@ pub(crate) struct ProcessTree {
     _first_process: OwnedHandle,
 }
 
-/// Notification of the end of a process; not needed, because its tree reserves its id.
+/// Placeholder for the Unix type that waits for a process without freeing its id. Windows needs no
+/// such thing, because a `ProcessTree` keeps the id reserved.
 #[derive(Debug)]
 pub(crate) enum EndWatch {}
 
@@ -116,17 +118,18 @@ impl ProcessTree {
 
     /// Opens the processes of the job with the given access `rights`.
     fn open(&self, rights: co::PROCESS) -> io::Result<Vec<CloseHandleGuard<HPROCESS>>> {
+        let inherit_handle = false;
         let mut opened = Vec::new();
         for id in self.job.query_process_id_list()? {
             if let Ok(process_id) = u32::try_from(id)
-                && let Ok(process) = HPROCESS::OpenProcess(rights, false, process_id)
+                && let Ok(process) = HPROCESS::OpenProcess(rights, inherit_handle, process_id)
             {
                 opened.push((id, process));
             }
         }
 
-        // An id may have passed to a foreign process before it was opened. An open handle reserves
-        // the id, so a second list tells reliably which processes belong to the job.
+        // A process may have ended after we listed it, and an unrelated process may have got its
+        // id. Ids cannot be reused while we hold the handles, so a second listing settles that.
         let members = self.job.query_process_id_list()?;
         opened.retain(|(id, _)| members.contains(id));
         Ok(opened.into_iter().map(|(_, process)| process).collect())

@@ -18,20 +18,23 @@ use crate::runtime::container::{InstanceContainer, project::proxies};
 pub(super) struct Pause {
     /// Services that are paused.
     paused: Vec<String>,
-    /// Services that would be paused if they ran.
+    /// Services that needed no pause because they were not running. They must stay off meanwhile.
     ended: Vec<String>,
     since: Wall,
     /// Keeps services and commands from starting during the pause.
     _gate: OwnedRwLockWriteGuard<()>,
-    /// Keeps the repair of reverse proxies from overlapping with the pause.
+    /// Keeps `proxies` from making reverse proxies reload their routes during the pause.
     _no_repair: Option<proxies::PausePermit>,
 }
 
 impl ProjectContainers {
-    /// Pauses the services that write to the data folder outside of the `idle` paths, and keeps all
-    /// services from starting. After an error, no service is paused.
+    /// Pauses the services that can write to the data folder, and keeps all services from starting.
+    /// After an error, no service is paused.
+    ///
+    /// `idle` lists the data paths that have not changed. A service that can write only to these
+    /// keeps running.
     pub(crate) async fn pause(&self, idle: &BTreeSet<String>) -> Result<(), String> {
-        // A service that Compose runs would keep writing during the snapshot.
+        // If Compose runs a second copy of a service, that copy would write during the snapshot.
         if let Some(writer) = self.other_writer.lock().as_ref()
             && !writer.duplicates.is_empty()
         {
@@ -76,11 +79,14 @@ impl ProjectContainers {
     pub(crate) async fn resume(&self) -> Result<(), String> {
         let Some(pause) = self.pause.lock().take() else { return Ok(()) };
 
+        // The snapshot is only consistent if each paused service is still paused, and each ended
+        // service is still off.
         let containers: Vec<_> = pause.paused.iter().map(|name| self.container(name)).collect();
         let requests: Vec<_> = containers.iter().map(InstanceContainer::resume).collect();
-        let mut has_held = join_all(requests).await.into_iter().all(|was_paused| was_paused);
+        let mut has_stayed_frozen =
+            join_all(requests).await.into_iter().all(|was_paused| was_paused);
         for name in &pause.ended {
-            has_held &= self.engine.has_ended(&self.container(name).name).await;
+            has_stayed_frozen &= self.engine.has_ended(&self.container(name).name).await;
         }
 
         // A reverse proxy may have dropped its routes to the paused services.
@@ -95,7 +101,11 @@ impl ProjectContainers {
             self.engine.connections.spawn(refresh);
         }
 
-        if has_held { Ok(()) } else { Err("a service has run during the pause".to_owned()) }
+        if has_stayed_frozen {
+            Ok(())
+        } else {
+            Err("a service has run during the pause".to_owned())
+        }
     }
 
     /// Pauses a service; returns `false` if it does not run.

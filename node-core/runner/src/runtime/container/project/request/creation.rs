@@ -31,22 +31,22 @@ impl Engine {
 
         // Only the network of the `NetworkMode` stays in the request. The others are joined later.
         let mode = body.pointer("/HostConfig/NetworkMode").and_then(Value::as_str);
-        let mut further = Map::new();
+        let mut joined_later = Map::new();
         if let Some(Value::Object(endpoints)) = request.pointer_mut(ENDPOINTS) {
             for (network, endpoint) in mem::take(endpoints) {
                 if Some(network.as_str()) == mode {
                     endpoints.insert(network, endpoint);
                 } else {
-                    further.insert(network, endpoint);
+                    joined_later.insert(network, endpoint);
                 }
             }
         }
 
-        self.adapt_to_version(&mut request, &further).await?;
+        self.adapt_to_version(&mut request, &joined_later).await?;
         self.add_image_label(&mut request).await?;
         self.create(name, &request).await?;
 
-        for (network, endpoint) in further {
+        for (network, endpoint) in joined_later {
             let request = json!({ "Container": name, "EndpointConfig": endpoint });
             let path = format!("/networks/{network}/connect");
             self.call(Method::POST, &path, Some(&request)).await?;
@@ -54,30 +54,31 @@ impl Engine {
         Ok(())
     }
 
-    /// Restates or refuses the settings of interfaces that an older engine would ignore.
+    /// Handles the endpoint settings that an older engine would silently ignore: moves them to
+    /// where that engine expects them, or else fails.
     ///
-    /// `further` has the endpoints that are connected after the creation.
+    /// `joined_later` has the endpoints that are connected after the creation.
     async fn adapt_to_version(
         &self,
         request: &mut Value,
-        further: &Map<String, Value>,
+        joined_later: &Map<String, Value>,
     ) -> Result<(), EngineError> {
         let first =
             request.pointer(ENDPOINTS).and_then(Value::as_object).cloned().unwrap_or_default();
 
-        let has_gateway = stated_setting(&first, "GwPriority").is_some()
-            || stated_setting(further, "GwPriority").is_some();
+        let has_gateway = find_setting(&first, "GwPriority").is_some()
+            || find_setting(joined_later, "GwPriority").is_some();
         if has_gateway && self.api_version().await? < GATEWAY_VERSION {
             return Err(too_old("`gw_priority`", 28));
         }
 
-        let has_further_address = stated_setting(further, "MacAddress").is_some();
+        let has_further_address = find_setting(joined_later, "MacAddress").is_some();
         if has_further_address && self.api_version().await? < MAC_ADDRESS_VERSION {
             return Err(too_old("`mac_address` in a second network", 25));
         }
 
         // An older engine expects the MAC address of the first interface at the top of the request.
-        if let Some(address) = stated_setting(&first, "MacAddress")
+        if let Some(address) = find_setting(&first, "MacAddress")
             && self.api_version().await? < MAC_ADDRESS_VERSION
             && let Value::Object(fields) = request
         {
@@ -112,7 +113,7 @@ impl Engine {
 }
 
 /// Returns the first value that one of the `endpoints` has for `field`.
-fn stated_setting(endpoints: &Map<String, Value>, field: &str) -> Option<Value> {
+fn find_setting(endpoints: &Map<String, Value>, field: &str) -> Option<Value> {
     endpoints
         .values()
         .filter_map(|endpoint| endpoint.get(field))

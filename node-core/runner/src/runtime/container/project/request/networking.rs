@@ -65,9 +65,10 @@ impl ProjectPlan<'_> {
             let priority =
                 if endpoint.gw_priority == 0 { None } else { Some(endpoint.gw_priority) };
 
+            let no_prefix = "";
             let settings = json!({
                 "Aliases": endpoint.aliases,
-                "Links": service.options.get("Links").map(|links| self.resolve(links, "")),
+                "Links": service.options.get("Links").map(|links| self.resolve(links, no_prefix)),
                 "IPAMConfig": has_address.then_some(addresses),
                 "MacAddress": endpoint.mac_address,
                 "DriverOpts": endpoint.driver_opts,
@@ -110,9 +111,11 @@ impl ProjectPlan<'_> {
         bindings
     }
 
-    /// Returns the stated host names, and the names of the agents that the project depends on.
+    /// Returns the field `ExtraHosts`: the hosts from the compose file, and a host that leads to
+    /// the node for each agent that the project depends on.
     ///
-    /// A service of the same name hides such an agent.
+    /// If a service in the project's network has the same name as such an agent, the name means the
+    /// service. The agent is then only reachable as `NAME.localhost`.
     pub(super) fn extra_hosts(&self, service: &ProjectService) -> Vec<String> {
         let Some(address) = self.node_address(service) else { return service.extra_hosts.clone() };
 
@@ -156,8 +159,10 @@ impl ProjectPlan<'_> {
         }
     }
 
-    /// Returns the route to the node for a service in the default network. A route with a special
-    /// network mode opens all of loopback, so only a service that connects to agents gets it.
+    /// Returns the route to the node for a service in the default network.
+    ///
+    /// With rootless Podman, the route needs a network mode that exposes every loopback port of the
+    /// computer to the container. Only a service that connects to agents gets such a route.
     fn bridge_route_of(&self, service: &ProjectService) -> Option<&NodeRoute> {
         let route = self.networks.bridge_route.as_ref()?;
         let connects_to_agents = !self.context.spec.depends_on.is_empty()

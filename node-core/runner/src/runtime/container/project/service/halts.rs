@@ -26,8 +26,11 @@ impl RunningService<'_> {
         }
 
         let InstanceContainer { engine, name: id, .. } = self.container.clone();
+
+        // A restart goes through both blocks below: first the stop, then the start.
         if action != ServiceAction::Start {
-            // A node that ends in the middle of a restart must not leave the service off.
+            // A restart is recorded as `Outdated` rather than `Stopped`. If the node dies halfway,
+            // the next instance then replaces the container instead of leaving the service off.
             let halt = if action == ServiceAction::Stop { Halt::Stopped } else { Halt::Outdated };
             self.set_halt(Some(halt)).await;
 
@@ -65,14 +68,18 @@ impl RunningService<'_> {
             Ok(None) | Err(_) => false,
         };
 
+        // The watchdog process also stops containers through the engine, when the node hangs. It
+        // marks the stack as ended, which tells its stop from a person's.
         if stacks.has_ended(&self.project.context.spec.name).await {
             let error = "the watchdog stopped it, because Covey did not respond".to_owned();
             return Err(ExitReason::NotStarted { error });
         }
 
-        // The wait for events takes time, in which the container may have restarted or gone.
+        // `was_stopped` can take seconds, in which the container may restart or be removed.
         match engine.find_container(&id).await {
-            Ok(Some(container)) if container.is_running() => self.set(ServicePhase::Starting, None),
+            Ok(Some(container)) if container.is_running() => {
+                self.set_phase(ServicePhase::Starting, None)
+            }
             Ok(Some(_)) if was_stopped => self.set_halt(Some(Halt::StoppedByHand)).await,
             Ok(None) => self.set_halt(Some(Halt::Removed)).await,
             Ok(Some(_)) | Err(_) => return Ok(false),
@@ -90,13 +97,14 @@ impl RunningService<'_> {
             match self.container.engine.find_container(&self.container.name).await {
                 Ok(Some(container)) if container.is_running() => {
                     self.log.write(LogStream::Host, format!("started {}", ServiceStatus::BY_HAND));
-                    self.set(ServicePhase::Starting, None);
+                    self.set_phase(ServicePhase::Starting, None);
                     self.set_halt(None).await;
                 }
                 Ok(None) if halt == Halt::StoppedByHand => self.set_halt(Some(Halt::Removed)).await,
+                // The container is gone. Compose or another tool may have put one in its place.
                 Ok(None) => {
                     self.undo_failed_up().await?;
-                    self.follow_copy().await;
+                    self.take_over_copy().await;
                 }
                 Ok(Some(_)) | Err(_) => {}
             }
@@ -104,9 +112,10 @@ impl RunningService<'_> {
         Ok(())
     }
 
-    /// Takes over a copy of the removed container, such as Watchtower and Portainer create. The
-    /// copy has the labels of this node and writes to the data, so snapshots have to pause it.
-    async fn follow_copy(&mut self) {
+    /// Takes over a container that a tool such as Watchtower or Portainer has created in place of
+    /// the removed one. Such a copy keeps this node's labels. It writes to the same data, so it
+    /// must be in the record for snapshots to pause it.
+    async fn take_over_copy(&mut self) {
         let containers = self.containers();
         let name = self.project.project.container_name(&containers.record().prefix, self.name);
         let Ok(Some(copy)) = containers.engine.find_container(&name).await else { return };
@@ -132,7 +141,7 @@ impl RunningService<'_> {
 
     /// Records and shows why the service stays stopped. `None` ends the halt.
     pub(super) async fn set_halt(&mut self, halt: Option<Halt>) {
-        self.is_due = false;
+        self.needs_start = false;
         if let Some(halt) = halt {
             self.show(halt);
             if let (ServicePhase::Stopped, fault) = describe(halt) {
@@ -150,7 +159,7 @@ impl RunningService<'_> {
     /// Shows a halt in the status of the service.
     fn show(&self, halt: Halt) {
         let (phase, fault) = describe(halt);
-        self.set(phase, fault);
+        self.set_phase(phase, fault);
     }
 }
 
