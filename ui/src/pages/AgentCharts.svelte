@@ -51,10 +51,13 @@
   {#snippet tools()}
     <span class="quiet">Last {range.label}</span>
     <Help about="the charts">
-      <p>A line is the mean, and the pale area above it the highest value.</p>
-      <p>A gap has no data. Latency p95 is the time within which 95 % of the answers began.</p>
+      <p>The line shows the average, and the pale area above it shows the highest value.</p>
+      <p>
+        A gap means that there is no data. Latency p95 means that 95 % of responses began within
+        this time.
+      </p>
       {#if group.agents.length > 1}<p>
-          Copies are added up; a peak is that of the busiest copy.
+          The charts add up all copies. Peaks show the busiest copy.
         </p>{/if}
     </Help>
   {/snippet}

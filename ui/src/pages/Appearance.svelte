@@ -57,7 +57,7 @@
     </div>
     <div class="row">
       <span>
-        Motion<br /><span class="quiet">Reduced hides animations, but no data.</span>
+        Motion<br /><span class="quiet">Reduced turns off animations. You still see all data.</span>
       </span>
       <Segments
         label="Motion"
@@ -69,7 +69,7 @@
     <Toggle
       label="Observe only"
       on={appearance().observing}
-      hint="This panel changes nothing until you end it here or in the top bar."
+      hint="Makes this panel read-only until you turn it off here or in the top bar."
       onchange={(observing) => setAppearance({ observing })}
     />
   </div>

@@ -121,7 +121,7 @@
 </script>
 
 {#if selectedAuction}
-  {#if loadFault}<p class="note" role="alert">This page is not current. {loadFault}</p>{/if}
+  {#if loadFault}<p class="note" role="alert">This page may be out of date. {loadFault}</p>{/if}
   {#key selectedAuction.auction}
     <AuctionPage
       auction={selectedAuction}

@@ -87,8 +87,8 @@
     <Help about="the charts">
       <p>Drag across a chart to zoom in. Click a chart to see what happened at that time.</p>
       <p>
-        A line is the average, and the pale area above it the highest value. A gap has no data: the
-        computer was off or asleep.
+        The line shows the average, and the pale area above it shows the highest value. A gap means
+        that the computer was off or asleep.
       </p>
       <p>The busiest computer has the highest CPU load, summed over the whole range.</p>
       <p>Colours show who used the CPU and the memory. Grey is everything else.</p>

@@ -179,7 +179,7 @@
   <Empty
     title={isFormer ? `${nodeName(id)} is no longer in the cluster` : "Computer not found"}
     text={isFormer
-      ? "Its past is on the page Activity."
+      ? "You can find its history on the Activity page."
       : "It may have been removed from the cluster."}
   >
     <Button onclick={() => inspect(null)}>Back to computers</Button>

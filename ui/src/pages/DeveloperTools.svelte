@@ -54,8 +54,8 @@
   {:else if view.group === null}
     <StatusMark tone="bad" label="Unavailable" />
     <span class="quiet"
-      >The consensus data of this computer cannot be used. The log states the cause. Agents keep
-      running.</span
+      >The consensus data of this computer cannot be used. See this computer's log for the cause.
+      Agents keep running.</span
     >
   {:else}
     <StatusMark {...groupStatus(view.group)} />
@@ -183,7 +183,7 @@
             ])}
             actions={isOperator && decisions.length > 0 ? reopen : undefined}
             what="No decisions yet. The first proposed answer is final:"
-            hint="covey decision propose QUESTION ANSWER"
+            hint="covey coordination decision propose QUESTION ANSWER"
           />
         </Section>
       {/if}

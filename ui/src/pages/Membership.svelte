@@ -62,8 +62,8 @@
 {#if !cluster.alone}
   <Section title="Leave cluster" card>
     <p class="quiet">
-      This computer becomes a separate cluster. Shows first what moves along and what stays. To give
-      up this computer and keep its agents in the cluster, retire it on its own page.
+      This computer becomes a separate cluster. You first see what it takes along and what stays. To
+      remove this computer but keep its agents in the cluster, open its page and retire it instead.
     </p>
     <Button onclick={() => joining.begin(commands.leaveCluster)}>Leave cluster…</Button>
   </Section>

@@ -160,9 +160,9 @@
         <Copy text={modelsUrl()} what="the address" />
       </p>
       <p class="quiet">
-        Programs for OpenAI, such as Open WebUI, reach all models at this address, if they run on
-        this computer. Programs for Anthropic or Ollama take the address without /v1. Any text will
-        do as API key.
+        Enter this address in an OpenAI-compatible program on this computer, such as Open WebUI, to
+        use all your models. Programs for Anthropic or Ollama take the address without /v1. Any text
+        will do as API key.
       </p>
     </Section>
     <Section title="Keys for other devices" card>
@@ -176,7 +176,9 @@
           New key…
         </Button>
       {/snippet}
-      <p class="quiet">With a key, a phone or any device without Covey uses your models at home.</p>
+      <p class="quiet">
+        Create a key to use your models from a phone, or any other device at home without Covey.
+      </p>
       <ModelKeys />
     </Section>
   {/snippet}

@@ -18,9 +18,9 @@
 </script>
 
 <p class="quiet">
-  Covey sends you the problems from Home, and questions that wait for an answer, also while this
+  Covey sends you the problems from Home, and questions that wait for an answer, even while this
   window is closed. You get one message when a problem begins, and one when it is over.
-  {#if delay}Most problems must last for {describeDuration(delay)} first.{/if}
+  {#if delay}For most problems, Covey waits {describeDuration(delay)} before it notifies you.{/if}
   <a href={pageHref("settings", { tab: "alerts" })}>Change the limits</a>
 </p>
 <NotificationTargets reason={operatorReason()} />

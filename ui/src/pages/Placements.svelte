@@ -32,8 +32,10 @@
 <header>
   <h2>Placement</h2>
   <Help about="the timeline">
-    <p>A lane is a computer, and a bar is an agent that ran there. Now is at the right edge.</p>
-    <p>A notch is a restart, and a diamond begins a bar that came from another computer.</p>
+    <p>
+      Each row is a computer, and each bar is an agent that ran there. Now is at the right edge.
+    </p>
+    <p>A notch marks a restart. A diamond marks an agent that arrived from another computer.</p>
   </Help>
   <Segments
     label="Time range"

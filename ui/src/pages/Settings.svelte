@@ -110,7 +110,7 @@
       <NotificationSettings />
     {:else if tab.value === "alerts"}
       <p class="quiet">
-        A value beyond its limit is a problem: Home lists it, and you are notified.
+        When a value passes its limit, Covey shows a problem on Home and notifies you.
       </p>
       <Section title="Your own rules" card>
         <OwnRules
@@ -158,7 +158,7 @@
         <Section title="This app" card>
           <AppSwitches
             switches={appSwitches().slice(0, 1)}
-            note="Covey then starts in the tray, so this computer hosts agents as soon as you log in."
+            note="Covey then starts in the tray, so this computer runs agents as soon as you log in."
           />
         </Section>
       {/if}

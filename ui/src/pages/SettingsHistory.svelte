@@ -13,7 +13,7 @@
   {#snippet tools()}
     <Confirm
       action="Reset all settings"
-      sentence="Returns every setting to its default, and removes your own rules and the addresses for notifications. This can be reverted."
+      sentence="Returns every setting to its default, and removes your own rules and notification addresses. You can undo this."
       reason={operatorReason()}
       onconfirm={() => settings.reset()}>Reset all…</Confirm
     >

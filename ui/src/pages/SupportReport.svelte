@@ -36,9 +36,9 @@
 {#if isOpen}
   <Modal title="Support report" wide onclose={() => (isOpen = false)}>
     <p>
-      One file for a bug report, saved on this device and sent nowhere. It has names and addresses
-      of your computers and the log of this one, but no commands, environments, files or messages of
-      agents.
+      Saves a file that you can attach to a bug report. Nothing is sent. The file has your
+      computers' names and addresses, and this computer's log. It doesn't include your agents'
+      commands, variables, files or messages.
     </p>
     {#each parts as { name, text } (name)}
       <details>

@@ -59,7 +59,7 @@
       fails. Start an agent with a skill, then submit a task here.
     </p>
   {:else if activeQueues.length === 0}
-    <p class="quiet" role="status">All tasks have ended.</p>
+    <p class="quiet" role="status">No tasks are waiting or running.</p>
   {/if}
 </Section>
 

@@ -101,7 +101,7 @@
   const IMPORT = choice(
     "Import a file",
     FileDown,
-    "A compose file, a Procfile or an MCP file, with its plan first. You can also drop any file or folder on this window.",
+    "A compose file, a Procfile or an MCP file, which you review before it starts. You can also drop any file or folder on this window.",
     () => openAdd({ kind: "import" }),
   );
 

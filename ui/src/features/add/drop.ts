@@ -38,7 +38,8 @@ export async function openDropped(items: readonly Dropped[]): Promise<void> {
   if (items.length === 1 && format === "workflow") {
     closeSheet();
     go({ page: "jobs", query: { do: "workflow", ...("path" in item ? item : {}) } });
-    if ("file" in item) notify("ok", `A browser passes on no path: choose ${file.path} here.`);
+    if ("file" in item)
+      notify("ok", `Your browser hides where a dropped file is. Choose ${file.path} here instead.`);
   } else if (items.length === 1 && format === "compose" && file.text && isStackText(file.text)) {
     openAdd({ kind: "stack", text: file.text });
   } else if (items.length === 1 && format !== null) {

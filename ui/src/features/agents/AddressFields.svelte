@@ -14,14 +14,14 @@
 {#if draft.protocol !== "tcp"}
   <TextField
     label="Your own domains"
-    hint="Host names that your router or your reverse proxy leads to a computer of the cluster."
+    hint="Your own names for this service. Point them to one of your computers in your router or reverse proxy."
     fault={faults.hosts}
     bind:value={draft.addresses.hosts}
     placeholder="e.g. photos.home.arpa"
   />
   <NumberField
-    label="Published number"
-    hint="Also opens it at localhost with this number, on every computer."
+    label="Published port"
+    hint="A fixed port, such as 8080. You can then also open the service at localhost with this port, on every computer."
     fault={faults.published}
     min={1}
     max={65_535}

@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Danger from "$design/Danger.svelte";
-  import { canStop, isIdle, restartEffect, statusOf, stopEffect } from "$lib/format/agent";
+  import { canResume, canStop, isIdle, restartEffect, stopEffect } from "$lib/format/agent";
   import { commandLineOf } from "$lib/format/shell";
   import { moveWarning } from "$lib/format/volumes";
   import type { AgentView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
@@ -61,7 +61,7 @@
   {@render actionButton("agent.stop", "Stop", stopEffect(what), actions.stop)}
 {/if}
 {#if idle}
-  {#if agents.every((agent) => statusOf(agent) === "stopped")}
+  {#if agents.every((agent) => canResume(agent))}
     <Button small look="primary" {reason} title="Continues with its state" onclick={actions.resume}
       >Resume</Button
     >

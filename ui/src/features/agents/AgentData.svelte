@@ -34,7 +34,8 @@
     <dd>
       {ago(copy.taken, now)}{#if copy.pause_us !== null && copy.pause_us >= NOTICEABLE_PAUSE_US}<br
         />
-        <span class="quiet">Taking it paused the program for {formatMicros(copy.pause_us)}.</span
+        <span class="quiet"
+          >Taking the snapshot paused the program for {formatMicros(copy.pause_us)}.</span
         >{/if}
     </dd>
     <dt>Copied to</dt>

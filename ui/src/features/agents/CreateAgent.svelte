@@ -92,7 +92,7 @@
   const name = $derived(jsonText === undefined ? draft.name.trim() : (parsed?.spec?.name ?? ""));
   const faults = $derived(faultsOf(draft));
   const nameError = $derived.by(() => {
-    if (edits && name !== model?.spec.name) return "An agent keeps its name.";
+    if (edits && name !== model?.spec.name) return "You can't rename an agent.";
     return nameFault(name) ?? (jsonText === undefined ? faults.address : undefined);
   });
   const exists = $derived(nameError === undefined && known(name));
@@ -119,12 +119,12 @@
   );
   const isFaulty = $derived(Object.keys(faults).length > 0 || pinFault !== undefined);
   const nameHint = $derived.by(() => {
-    if (edits) return "An agent keeps its name.";
+    if (edits) return "You can't rename an agent.";
     if (exists) return "This agent exists and will be replaced.";
     if (draft.protocol === "http") return `Address: ${hostOf(name === "" ? "NAME" : name)}`;
     return draft.stdio === "json_rpc"
       ? "Programs call the agent by this name."
-      : "Unique in the cluster.";
+      : "Choose a name that no other agent has.";
   });
 
   let showsAll = $state(model !== undefined);
@@ -261,7 +261,7 @@
           <Field
             label="Run on"
             hint={hasLocalFiles(draft) && !draft.sharedFolders
-              ? "Stays with its files on one computer: for a new agent, this one unless you choose another."
+              ? "The agent stays on the computer that has its files. For a new agent, that's this computer unless you choose another."
               : pinSentence(nodeName(pin) ?? null, draft.strategy)}
             fault={pinFault}
           >
@@ -301,8 +301,8 @@
               {name === "" ? "The agent" : name} will not survive the loss of its computer.
             {/if}
             {restrictedCount} of {pluralize(otherNodes.length, "other computer")}
-            {restrictedCount === 1 ? "does" : "do"} not accept agents from other computers. Allow them
-            in the settings of each.
+            {restrictedCount === 1 ? "does" : "do"} not accept agents from other computers. To change
+            that, open Covey on each one, and see Hosting on that computer's page.
           </p>
         {/if}
       {/if}

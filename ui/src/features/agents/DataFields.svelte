@@ -37,8 +37,8 @@
     label="Begin with the files of"
     kind="folder"
     hint={hasVolumes
-      ? "A folder on this computer, with the files of each volume in volumes/NAME. Empty: the files of the image."
-      : "A folder on this computer, which is copied before the program starts. Empty: no files."}
+      ? "A folder on this computer, with each volume's files in volumes/NAME. Leave it empty to start with the image's files."
+      : "Covey copies this folder from this computer before the program starts. Leave it empty to start without files."}
     bind:value={folder}
   />
 {/if}

@@ -25,7 +25,7 @@
     if (value === "") return "Has a value already. Type a new one to change it.";
     const others = secret.agents.filter((agent) => agent !== draft.name.trim());
     return others.length === 0
-      ? "Replaces the present value."
+      ? "Replaces the current value."
       : `Also replaces the value for ${joinList(others).join("")}.`;
   }
 

@@ -78,7 +78,7 @@
     </ul>
   {/if}
   <p class="rule quiet">
-    Computers in the order of choice.
+    The best computer for this agent is listed first.
     {#if preferred}
       {pinSentence(preferred.name, strategy)}
     {:else if agent.node !== null}

@@ -16,7 +16,7 @@
 
 <Empty
   title="What should run here?"
-  text="An agent is a compose stack or a program that Covey keeps alive: after a crash, and on another computer if its own is lost."
+  text="An agent is a compose stack or a program that Covey keeps running for you. Covey restarts it after a crash, and can move it if its computer fails."
 >
   <Button look="primary" {reason} onclick={() => openAdd({ kind: "stack" })}>Compose stack</Button>
   {#each choices as { template, label } (template)}
@@ -24,7 +24,7 @@
   {/each}
   {#if offersDemo()}
     <p class="demo quiet">
-      New here? See a failover with three computers that all run on this one.
+      New here? Watch a failover in a demo that simulates three computers.
       <Button reason={demoReason()} onclick={startDemo}>Try the demo</Button>
     </p>
   {/if}

@@ -23,6 +23,9 @@
   const eligible = $derived((placement?.candidates.length ?? 0) - excluded.length);
   const host = $derived(placement?.candidates.find(({ hosts }) => hosts));
 
+  /** The node describes a preview as if the agent had been started already. */
+  const asForecast = (sentence: string) => sentence.replace(/^starting on /u, "will run on ");
+
   $effect(() => {
     const [previewSpec, preferredNode] = [spec, pin === "" ? null : pin];
     if (previewSpec === undefined) {
@@ -47,13 +50,13 @@
     <StatusMark tone={eligible > 0 ? "ok" : "warn"} label="Expected placement" bare />
     <div>
       {#each placement.waiting as sentence (sentence)}
-        <p>{sentence}</p>
+        <p>{asForecast(sentence)}</p>
       {:else}
         {#if host}<p>runs on {host.name} now</p>{/if}
       {/each}
       <details>
         <summary class="quiet">
-          {eligible} of {pluralize(placement.candidates.length, "computer")} eligible
+          {eligible} of {pluralize(placement.candidates.length, "computer")} can run it
         </summary>
         <ul>
           {#each excluded as candidate (candidate.node)}

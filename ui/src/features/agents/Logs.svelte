@@ -159,7 +159,7 @@
       </select>
     {/if}
     {#if fetchedLines}<Button small look="ghost" onclick={showLatest}>Show latest</Button>{/if}
-    <Button small reason={isDownloading ? "The log is being read." : null} onclick={download}>
+    <Button small reason={isDownloading ? "Loading the log…" : null} onclick={download}>
       Download
     </Button>
   </form>

@@ -61,7 +61,7 @@
       reason={disabledReason}
       effects={[
         `Stops ${what}.`,
-        "Deletes specifications, files and states on every computer. This cannot be undone.",
+        "Deletes their settings, files and saved state on every computer. This cannot be undone.",
       ]}
       onconfirm={() => bulk.remove(names)}>Remove…</Danger
     >

@@ -61,7 +61,7 @@
       `Stops ${name}.`,
       isStack
         ? "Your folders and adopted volumes stay, but may be out of date. To continue under Docker Compose, release it instead."
-        : "Deletes its specification, files and state on every computer.",
+        : "Deletes its settings, files and saved state on every computer.",
       "Its events are kept.",
     ]}
     onconfirm={onremove}

@@ -3,12 +3,13 @@
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
+  import { UNLIMITED_MIB } from "$lib/format/agent";
   import type { GroupStrategy, OnLoss, RestartPolicy } from "$lib/ipc/bindings";
 
   import AddressFields from "./AddressFields.svelte";
   import type { Faults } from "./faults";
   import Options from "./Options.svelte";
-  import { type Draft, MAX_STOP_MS, defaultStopTimeoutMs, UNLIMITED_MIB } from "./spec";
+  import { type Draft, MAX_STOP_MS, defaultStopTimeoutMs } from "./spec";
 
   type Props = { draft: Draft; faults: Faults };
   let { draft = $bindable(), faults }: Props = $props();
@@ -50,7 +51,7 @@
     <AddressFields bind:draft {faults} />
     <TextField
       label="Other pages that may use it"
-      hint="Agents or addresses. A browser is refused for all other pages."
+      hint="List the agents or addresses whose web pages may call this service. Covey blocks requests from other pages."
       fault={faults.origins}
       bind:value={draft.origins}
       placeholder="e.g. shop, http://localhost:3000"
@@ -59,7 +60,7 @@
   {#if draft.protocol !== "tcp" && draft.protocol !== "" && draft.healthPath.trim() !== ""}
     <NumberField
       label="Health check timeout (ms)"
-      hint="A server that handles one request at a time needs the time of its longest."
+      hint="If your server handles one request at a time, allow enough time for its slowest request."
       fault={faults.healthTimeout}
       min={100}
       max={86_400_000}
@@ -70,14 +71,14 @@
   <SelectField
     label="Restart policy"
     hint={draft.policy === "permanent" && draft.group.trim() === ""
-      ? "After 5 restarts in a minute, one every 10 seconds."
+      ? "After 5 restarts in a minute, Covey tries every 10 seconds."
       : "Up to 5 restarts per minute, then the agent fails."}
     options={POLICIES}
     bind:value={draft.policy}
   />
   <NumberField
     label="Memory limit (MiB)"
-    hint={draft.memoryMib === null ? "No limit." : "Stopped above this limit."}
+    hint={draft.memoryMib === null ? "No limit." : "Covey stops the agent if it uses more."}
     fault={faults.memory}
     min={1}
     max={UNLIMITED_MIB}
@@ -85,7 +86,9 @@
   />
   <NumberField
     label="CPU limit (%)"
-    hint={draft.cpuPercent === null ? "No limit." : "100 is one CPU. Slowed down at this limit."}
+    hint={draft.cpuPercent === null
+      ? "No limit."
+      : "100 is one CPU core. Covey slows the agent down at this limit."}
     fault={faults.cpu}
     min={1}
     bind:value={draft.cpuPercent}
@@ -102,7 +105,7 @@
   />
   <NumberField
     label="Stop timeout (ms)"
-    hint="Time to save and end. Then the program is killed."
+    hint="How long the program gets to save and exit before Covey kills it."
     fault={faults.stop}
     min={0}
     max={MAX_STOP_MS}
@@ -111,7 +114,7 @@
   />
   <TextField
     label="Skills"
-    hint="Tasks that it takes, separated by commas."
+    hint="The kinds of tasks that this agent accepts, separated by commas."
     bind:value={draft.capabilities}
   />
   <TextField

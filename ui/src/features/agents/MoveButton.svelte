@@ -78,7 +78,7 @@
     </label>
     <p>{pinSentence(name, strategy)}</p>
     {#if warning}<p class="warning">{warning}</p>{/if}
-    {#if excluded.has(target)}<p>{name} is excluded now: {excluded.get(target)}.</p>{/if}
+    {#if excluded.has(target)}<p>{name} can't run it now: {excluded.get(target)}.</p>{/if}
     <div class="row">
       <Button onclick={close}>Cancel</Button>
       <Button

@@ -45,26 +45,26 @@
     },
     any_partition: {
       label: "Run on every side",
-      hint: "Afterwards one instance remains, and the changes of the others are lost.",
+      hint: "When the network is back, only one copy keeps running. Changes made by the other copies are lost.",
     },
     majority_only: {
       label: "Larger side only",
-      hint: "Waits where less than half of the members are reachable.",
+      hint: "Waits unless its computer can reach a majority of your computers.",
     },
     exclusive: {
       label: "At most one",
-      hint: "Runs under an exclusive lease, never on two computers at once.",
+      hint: "Never runs on two computers at once.",
     },
   } as const satisfies Record<PartitionClass, { label: string; hint: string }>;
   const SYSTEMS = {
     "": { label: "Any" },
     linux: { label: "Linux" },
     macos: { label: "macOS" },
-    windows: { label: "Windows", hint: "Takes snapshots only after the program has ended." },
+    windows: { label: "Windows", hint: "Takes snapshots only after the program has stopped." },
     "linux,macos": { label: "Linux and macOS", hint: "Its data may move between the systems." },
     "linux,macos,windows": {
       label: "Linux, macOS and Windows",
-      hint: "Its data may move between the systems. Windows takes snapshots only after the program has ended.",
+      hint: "Its data may move between the systems. Windows takes snapshots only after the program has stopped.",
     },
   };
   const HANDOFF_OPTIONS = {
@@ -77,7 +77,7 @@
   const nearHint = $derived(
     unknownAgents.length > 0
       ? `Waits for ${unknownAgents.join(", ")}, which ${unknownAgents.length === 1 ? "does" : "do"} not exist yet.`
-      : "Agents to run beside, separated by commas. Waits until they run.",
+      : "Run on the same computer as these agents, once they are running. Separate names with commas.",
   );
   const systems = $derived(
     // A specification may list several systems.
@@ -110,14 +110,14 @@
   {#if canSpreadByLabel(draft)}
     <TextField
       label="Spread by label"
-      hint="For example room. Empty: by computer."
+      hint="A label, such as room. Leave it empty to spread by computer."
       bind:value={draft.spreadBy}
     />
   {/if}
   <TextField label="Same computer as" hint={nearHint} fault={faults.near} bind:value={draft.near} />
   <TextField
     label="Different computer from"
-    hint="Agents to keep apart, separated by commas."
+    hint="Never share a computer with these agents. Separate names with commas."
     fault={faults.apart}
     bind:value={draft.apart}
   />
@@ -125,7 +125,7 @@
   {#if !isBuiltin(draft.template)}
     <CheckField
       label="Its mounts have the same files on all computers"
-      hint="As on a NAS. Otherwise an agent that writes to a folder or an external volume stays on its computer."
+      hint="Choose this if the files are on a NAS, for example. Otherwise an agent that writes to a folder or an external volume stays on its computer."
       bind:checked={draft.sharedFolders}
     />
   {/if}

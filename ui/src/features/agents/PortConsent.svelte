@@ -20,7 +20,7 @@
   <Toggle
     label="Open port {port} on this computer"
     on={portLabel(port) in computer.labels}
-    hint="This computer does not accept this agent, so programs here reach it at localhost:{port} only if you agree."
+    hint="This agent isn't allowed to run on this computer. Programs here can reach it at localhost:{port} only if you open the port."
     onchange={(on) => setOpen(port, on)}
   />
 {/each}

@@ -34,14 +34,14 @@
   const COMMANDS = {
     web: {
       example: FILE_SERVER,
-      hint: "Listens at the port in the variable PORT, or written as ${PORT}.",
+      hint: "Your program must listen on the port in $PORT. You can also write ${PORT} in the command.",
     },
     program: {
       example: "python3 bot.py",
-      hint: "One of the files, or a program that is installed.",
+      hint: "Run one of the files that you add, or an installed program.",
     },
     mcp: { example: "uvx mcp-server-time", hint: "The command that an assistant would start." },
-    container: { example: "", hint: "Empty: the command of the image." },
+    container: { example: "", hint: "Leave it empty to use the image's default command." },
   };
   const STREAMS = {
     log: { label: "Output is a log", hint: "Everything that the program prints goes to the log." },
@@ -57,9 +57,9 @@
   const PROTOCOLS = {
     "": { label: "None", hint: "Nothing connects to it over the network." },
     http: { label: "HTTP", hint: "Opens at one address on every computer." },
-    tcp: { label: "TCP", hint: "Opens at localhost under one number on every computer." },
+    tcp: { label: "TCP", hint: "Opens at localhost, on the same port on every computer." },
     mcp: { label: "MCP", hint: "Tools for coding assistants and other clients, over HTTP." },
-    openai: { label: "Models", hint: "Language models in the API of OpenAI, over HTTP." },
+    openai: { label: "Models", hint: "Language models with an OpenAI-compatible API, over HTTP." },
   } as const satisfies Record<PortProtocol | "", { label: string; hint?: string }>;
 
   const isContainer = $derived(draft.template === "container");
@@ -129,8 +129,8 @@
       <NumberField
         label="Port"
         hint={isContainer
-          ? "Port in the container, such as 80. Empty: it gets a number as PORT."
-          : "Only for a program that always uses one number."}
+          ? "The port inside the container, such as 80. If you leave it empty, Covey picks a port and sets $PORT."
+          : "Set this only if your program always listens on the same port."}
         fault={faults.port}
         min={1}
         max={65_535}
@@ -141,7 +141,7 @@
     {#if speaksHttp && !isBrief}
       <TextField
         label="Health check path"
-        hint="Restarts the agent if this page fails. Empty: the port must be open."
+        hint="Covey restarts the agent if this page fails. If you leave it empty, Covey only checks that the port is open."
         fault={faults.healthPath}
         bind:value={draft.healthPath}
         placeholder="e.g. /health"
@@ -151,7 +151,7 @@
       <PathField
         label="Working folder"
         kind="folder"
-        hint="In place of files. It has no snapshots, and keeps the agent on its computer."
+        hint="Run in an existing folder instead of adding files. The folder gets no snapshots, and the agent can't fail over."
         error={faults.folder}
         bind:value={draft.folder}
       />
@@ -167,7 +167,7 @@
   {#if isContainer || draft.morePorts.length > 0}
     <Rows
       noun="port"
-      hint="Further ports, at localhost on every computer."
+      hint="More ports that you can reach at localhost on every computer."
       fault={faults.morePorts}
       create={() => newPort(draft.morePorts)}
       bind:rows={draft.morePorts}
@@ -186,7 +186,7 @@
   {#if isContainer}
     <Rows
       noun="volume"
-      hint="A named volume has snapshots and follows the container. A folder has none, and stays on its computer."
+      hint="A named volume gets snapshots and moves with the container. A folder (bind mount) gets no snapshots, and stays on its computer."
       fault={tried ? faults.volumes : undefined}
       create={(): VolumeRow => ({ key: "", value: "" })}
       bind:rows={draft.volumes}

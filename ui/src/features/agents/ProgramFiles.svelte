@@ -77,7 +77,10 @@
       {#if draft.tree !== ""}
         <li>
           <Folder aria-hidden="true" />
-          <span class="stored">The present files. Added files replace those of the same name.</span>
+          <span class="stored"
+            >These are the current files. If you add a file with the same name, it replaces the old
+            one.</span
+          >
           {@render remove("the present files", () => (draft.tree = ""))}
         </li>
       {/if}

@@ -43,7 +43,10 @@
   <div>
     <p>
       <StatusMark tone="warn" label="Warning" bare />
-      <span>All running copies are on {nodeName(host)}. Its loss interrupts the service.</span>
+      <span
+        >All running copies are on {nodeName(host)}. If that computer fails, the service is
+        interrupted.</span
+      >
     </p>
     {#if target && lastCopy !== undefined}
       {@const { node, name } = target}

@@ -35,7 +35,7 @@
       {#if container.command.length > 0}
         <code>{container.command.join(" ")}</code>
       {:else}
-        That of the image
+        The image's default
       {/if}
     </dd>
   {:else if runtime.kind === "project"}

@@ -87,7 +87,7 @@
     <StatusMark tone="moving" label="Failover test" />
     <p>
       {#if test.phase === "away"}
-        Runs on {nodeName(test.to)} for 10 seconds. Its address leads there.
+        Runs on {nodeName(test.to)} for 10 seconds. Its address now points there.
       {:else}
         {test.phase === "leaving" ? "Moves" : "Returns"} to {nodeName(test.to)}…
       {/if}
@@ -107,14 +107,17 @@
         If {nodeName(host)} is lost: continues on
         {#if target.to === null}another computer{:else}<a href={nodeHref(target.to)}
             >{nodeName(target.to)}</a
-          >{/if}{#if agent.data}, with its data as copied {ago(agent.data.taken, now())}{/if}
+          >{/if}{#if agent.data}, with its data from the latest snapshot ({ago(
+            agent.data.taken,
+            now(),
+          )}){/if}
       </p>
       {#if target.to !== null && agent.phase === "running"}
         {@const to = target.to}
         {@const targetName = nodeName(to)}
         <Confirm
           action="Test on {targetName}"
-          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address stays. Keep this panel open."
+          sentence="Moves {name} to {targetName} for 10 seconds, and back. Its address doesn't change. Keep this panel open."
           reason={test ? "Another test is in progress." : reason}
           onconfirm={() => testFailover(name, to)}>Test the takeover</Confirm
         >
@@ -149,11 +152,14 @@
       {:else if remedy?.node.this}
         <Confirm
           action="Allow agents"
-          sentence="Agents of all operators can then run on this computer with your user's rights."
+          sentence="Any computer with the Operator or Admin role can then run programs here, with the same access as you."
           onconfirm={actions.allow}>Allow on this computer</Confirm
         >
       {:else if remedy}
-        <p class="quiet">Allow them in the panel of {remedy.node.name}: Computers, Membership.</p>
+        <p class="quiet">
+          To allow them, open Covey on {remedy.node.name}, and go to Computers, {remedy.node.name},
+          Hosting.
+        </p>
       {/if}
     {/if}
   </div>

@@ -96,7 +96,7 @@
 
 {#if isOpen}
   <div class="row">
-    <p class="quiet">Shift+Esc leaves the terminal. Leaving this agent's page ends the command.</p>
+    <p class="quiet">Shift+Esc leaves the terminal. Leaving this agent's page stops the command.</p>
     <Button small onclick={close}>End the command</Button>
   </div>
 {:else}
@@ -117,7 +117,7 @@
     {/if}
     <TextField
       label="Command"
-      hint="Runs where the agent runs, with its files, variables and secrets. Empty for a shell."
+      hint="Runs where the agent runs, with its files, variables and secrets. Leave it empty to open a shell."
       code
       bind:value={command}
     />
@@ -125,7 +125,7 @@
       <Button
         type="submit"
         look="primary"
-        reason={reason ?? (agent ? null : "The agent does not run.")}>Open a terminal</Button
+        reason={reason ?? (agent ? null : "The agent is not running.")}>Open a terminal</Button
       >
     </div>
   </form>

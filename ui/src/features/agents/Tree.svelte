@@ -63,7 +63,7 @@
     </details>
   {:else}
     <p class="quiet">
-      No agent has a group or a dependency. Both are set under More options when an agent starts.
+      No agent has a group or a dependency. You can set both when you add or edit an agent.
     </p>
   {/each}
   {#if branches.length > 0 && unrelatedCount > 0}

@@ -105,12 +105,13 @@
       <Outages outages={agent.outages} total={agent.outage_count} now={report.to} />
     {/if}
     <p class="note quiet">
-      {#if agent.outages.length === 0}No outage was seen in this time range.{/if}
+      {#if agent.outages.length === 0}No outage was seen in this time range.{:else}An outage can be
+        shorter than a failover, if a standby copy answered in the meantime.{/if}
       {#if agent.since !== null && agent.since > report.from}
         The records begin at {formatMinute(agent.since, report.to)}.
       {/if}
       {#if agent.month.unknown_ms > 0}
-        Unknown time, when no computer could watch, counts neither as up nor as down.
+        Time when no computer could check the agent is unknown, and doesn't count as up or down.
       {/if}
       {#if group.agents[0].replica_of !== null}{agent.name} is up while any of its copies is.{/if}
     </p>

@@ -38,12 +38,14 @@ export function addressFields(draft: AddressDraft, protocol: PortProtocol): Addr
 /** Returns the error of the host names of a port. */
 export function hostsFault(port?: AddressFields): string | undefined {
   const invalid = port?.hosts?.find((host) => !HOST.test(host) || RESERVED_HOST.test(host));
-  return invalid && `${invalid}: enter a name like photos.home.arpa, outside of .local`;
+  return invalid && `${invalid}: enter a name like photos.home.arpa that doesn't end in .local`;
 }
 
 /** Returns the error of the published number of a port. */
 export function publishedFault(port?: AddressFields): string | undefined {
   const number = port?.published ?? 1;
   if (!Number.isInteger(number) || number < 1 || number > 65_535) return "From 1 to 65535";
-  return number >= 4_700 && number <= 4_799 ? "4700 to 4799 belong to Covey" : undefined;
+  return number >= 4_700 && number <= 4_799
+    ? "Covey uses ports 4700 to 4799. Choose another port"
+    : undefined;
 }

@@ -1,6 +1,7 @@
 // Editing of an existing specification. Values that the form does not show are preserved.
 
 import { confinementDraft } from "$features/files/confinement";
+import { UNLIMITED_MIB } from "$lib/format/agent";
 import type { Change } from "$lib/format/change";
 import { pluralize } from "$lib/format/number";
 import { standaloneService } from "$lib/format/project";
@@ -17,7 +18,6 @@ import {
   type Template,
   toSpec,
   toUnlinkedSpec,
-  UNLIMITED_MIB,
   type VolumeRow,
 } from "./spec";
 

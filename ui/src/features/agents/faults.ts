@@ -1,20 +1,13 @@
 // Validation of the agent form.
 
 import { confinementFault } from "$features/files/confinement";
+import { UNLIMITED_MIB } from "$lib/format/agent";
 import { nameFault, secretNameFault } from "$lib/format/id";
 import { count } from "$lib/format/number";
 import { standaloneService } from "$lib/format/project";
 
 import { hostsFault, publishedFault } from "./addresses";
-import {
-  type Draft,
-  filled,
-  keepsState,
-  MAX_STOP_MS,
-  toUnlinkedSpec,
-  UNLIMITED_MIB,
-  splitList,
-} from "./spec";
+import { type Draft, filled, keepsState, MAX_STOP_MS, toUnlinkedSpec, splitList } from "./spec";
 
 /** Validation errors of the fields other than the name. */
 export type Faults = Partial<
@@ -92,7 +85,7 @@ export function faultsOf(draft: Draft): Faults {
     image: isImage ? undefined : "Enter the name of an image, for example nginx:1",
     volumes:
       invalidVolume &&
-      `${invalidVolume}: enter a name or a whole path, and a whole path in the container`,
+      `${invalidVolume}: enter a name or a full path, and a full path in the container`,
     folder: folderFault(folder, hasFiles),
     confinement: runtime.kind === "program" ? confinementFault(draft.confinement) : undefined,
     port: port?.number == null ? undefined : outOfBounds(port.number, 1, 65_535),
@@ -103,7 +96,7 @@ export function faultsOf(draft: Draft): Faults {
     published: publishedFault(port),
     healthPath: isRelative(port?.health.path ?? "") ? "A path, for example /health" : undefined,
     healthTimeout: outOfBounds(port?.health.timeout_ms ?? 100, 100, 86_400_000),
-    address: hasSlash ? "Without /: the name is part of the address" : undefined,
+    address: hasSlash ? "Leave out the /, because the name is part of the address" : undefined,
     replicas: outOfBounds(draft.replicas, 1, 256),
     memory: draft.memoryMib === null ? undefined : outOfBounds(draft.memoryMib, 1, UNLIMITED_MIB),
     cpu: outOfBounds(draft.cpuPercent ?? 1, 1, 102_400),
@@ -141,7 +134,7 @@ function folderFault(folder: string, hasFiles: boolean): string | undefined {
   const hasDrive = /^[a-z]:[\\/]/i.test(folder.trim());
   if (isRelative(folder) && !hasDrive) return "An absolute path, for example /srv/photos";
   return folder !== "" && hasFiles
-    ? "Empty this field, or remove the files: an agent has one or the other"
+    ? "You can't use both a folder and files. Clear this field, or remove the files"
     : undefined;
 }
 

@@ -39,7 +39,7 @@ export function protectionOf(
     const label = copies.length === 0 ? "No copy" : "Partly copied";
     return { label, hint: `No snapshots of ${describePlaces(places)}.`, rank: 2 };
   }
-  if (copies.length === 0) return { label: "–", hint: "Covey has no files of it.", rank: 4 };
+  if (copies.length === 0) return { label: "–", hint: "Covey stores no files for it.", rank: 4 };
 
   return {
     label: "Copied",

@@ -150,7 +150,7 @@ test("validation errors of a web service appear at its fields", () => {
     folder: "An absolute path, for example /srv/photos",
     port: "A whole number from 1 to 65,535",
     healthPath: "A path, for example /health",
-    address: "Without /: the name is part of the address",
+    address: "Leave out the /, because the name is part of the address",
   });
 });
 

@@ -5,6 +5,7 @@ import {
   confinementDraft,
   confinementField,
 } from "$features/files/confinement";
+import { UNLIMITED_MIB } from "$lib/format/agent";
 import type {
   Audience,
   Builtin,
@@ -113,8 +114,6 @@ export type Draft = {
 
 /** Maximum total size of the files in a specification. Larger files are passed by their paths. */
 export const MAX_FILES_SIZE = 1_048_576;
-/** Memory limit above the memory of any machine. */
-export const UNLIMITED_MIB = 1_048_576;
 
 export function isBuiltin(template: Template): template is Builtin {
   return !["web", "program", "container", "mcp", "endpoint"].includes(template);

@@ -13,7 +13,7 @@ export function describeVersion({ state }: SpecVersionView): VersionText {
     case "updating":
       return {
         mark: { tone: "active", label: "Updating" },
-        note: `Waiting for ${state.pending.join(", ")} to run well with this version.`,
+        note: `Waiting for ${state.pending.join(", ")} to be healthy with this version.`,
       };
     case "failed":
       return {
@@ -46,4 +46,4 @@ export function rollbackSentence(
 
 /** States the effect of a rollback to `version` that also restores its data. */
 export const dataRollbackSentence = (name: string, { number }: SpecVersionView): string =>
-  `${name} returns to version ${number}, and to the data as that version left it. Everything saved since then is kept as a conflict on the tab Data.`;
+  `${name} returns to version ${number}, and to the data as that version left it. Everything saved since then is kept as a conflict on the Data tab.`;

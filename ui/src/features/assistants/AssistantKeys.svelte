@@ -31,14 +31,14 @@
         <strong class="clip" title="Key of {formatDateTime(created)}">{name}</strong>
         <Confirm
           action="Replace the key of {name}"
-          sentence="The present key stops working at once. The new key opens the same tools."
+          sentence="The current key stops working at once. The new key opens the same tools."
           reason={operatorReason()}
           line={commandLineOf("assistant.replace_key", name)}
           onconfirm={() => replace(name)}>Replace…</Confirm
         >
         <Confirm
           action="Revoke the key of {name}"
-          sentence="The assistant loses its tools, and its open calls end."
+          sentence="The assistant loses its tools, and its running calls are cancelled."
           line={commandLineOf("assistant.revoke_key", name)}
           onconfirm={() => assistants.revokeKey(name)}>Revoke…</Confirm
         >

@@ -12,7 +12,7 @@
   <p><code>{mcpUrl()}</code><Copy text={mcpUrl()} what="the address" /></p>
   <p><code>{secret}</code><Copy text={secret} what="the key" /></p>
   <p class="quiet">
-    The assistant sends the key as a bearer token. It works on this computer alone.
+    The assistant sends the key as a bearer token. It works only on this computer.
   </p>
 </div>
 

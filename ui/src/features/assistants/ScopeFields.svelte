@@ -26,7 +26,7 @@
     const grants = grantsOf(server);
     if (grants.length === 0) return pluralize(toolsOf(server).length, "tool");
     return grants.some(({ tool }) => tool === null)
-      ? "All its tools, also those that it adds later."
+      ? "All its tools, including any that it adds later."
       : `${pluralize(grants.length, "tool")} of ${toolsOf(server).length}`;
   }
 

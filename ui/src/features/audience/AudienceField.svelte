@@ -13,8 +13,8 @@
   let { label, owner, audience = $bindable() }: Props = $props();
 
   const KINDS = {
-    operators: { label: "All operators and admins", hint: "Also those that join later." },
-    only: { label: "Chosen computers", hint: "A computer that joins later is not among them." },
+    operators: { label: "All operators and admins", hint: "Includes computers that join later." },
+    only: { label: "Chosen computers", hint: "Computers that join later aren't included." },
   };
 
   const computers = $derived(cluster.nodes.filter(({ role }) => role !== "observer"));

@@ -26,7 +26,7 @@
   ]}
   rows={barriers.map((barrier) => barrierRow(barrier, nodeName))}
   what="No barriers in use. A barrier opens once all parties have arrived:"
-  hint="covey barrier wait NAME PARTIES"
+  hint="covey coordination barrier wait NAME PARTIES"
   actions={permitted && barriers.some((barrier) => barrier.arrived.length > 0)
     ? actions
     : undefined}

@@ -28,7 +28,7 @@
   ]}
   rows={counters.map(counterRow)}
   what="No counters yet. Concurrent changes are never lost:"
-  hint="covey counter add NAME"
+  hint="covey coordination counter add NAME"
   actions={permitted && counters.length > 0 ? actions : undefined}
 />
 

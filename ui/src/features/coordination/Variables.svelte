@@ -28,7 +28,7 @@
   ]}
   rows={variables.map((variable) => variableRow(variable, nodeName))}
   what="No variables yet. Versions prevent lost updates:"
-  hint="covey variable set NAME VALUE"
+  hint="covey coordination variable set NAME VALUE"
   actions={variables.length > 0 ? open : undefined}
 />
 

@@ -61,7 +61,7 @@
     <Button small {reason} onclick={onopen}>Open…</Button>
     <Confirm
       action="Use these files"
-      sentence="Stops {name}, and lets it continue with the files of {computer} as of {when}. The present files stay in the history."
+      sentence="Stops {name}, and lets it continue with the files that {computer} had at {when}. The current files stay in the history."
       {reason}
       line={commandLineOf("data.restore", name, shortSnapshot(id))}
       onconfirm={() => restore(name, id, when)}>Use this one…</Confirm

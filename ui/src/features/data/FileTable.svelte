@@ -62,7 +62,9 @@
     </tbody>
   </Table>
   {#if total > entries.length}
-    <p class="quiet">and {count(total - entries.length)} more; a download has all</p>
+    <p class="quiet">
+      and {count(total - entries.length)} more; download the folder to see them all
+    </p>
   {/if}
 {:else}
   <p class="quiet" role="status">

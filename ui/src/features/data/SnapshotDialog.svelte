@@ -35,7 +35,7 @@
     { value: "changes", label: "Differences" },
     { value: "files", label: "Files" },
   ] as const;
-  const HISTORY_NOTE = "The present files stay in the history.";
+  const HISTORY_NOTE = "The current files stay in the history.";
 
   const id = $derived(snapshot.id);
   /** Snapshot to compare with; undefined if this one is the newest. */
@@ -96,7 +96,7 @@
     <Button small onclick={() => ondownload("")}>Download all…</Button>
     <Confirm
       action="Restore all files"
-      sentence="Stops {name}, replaces all its files by those of {when}, and starts it again if it ran. {HISTORY_NOTE}"
+      sentence="Stops {name}, replaces all its files with the snapshot of {when}, and starts it again if it ran. {HISTORY_NOTE}"
       {reason}
       {line}
       onconfirm={() => restoreAndClose()}>Restore all…</Confirm

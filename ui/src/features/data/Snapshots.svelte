@@ -53,7 +53,10 @@
     ),
   );
   const changeReason = $derived(
-    reason ?? (history?.has_agent ? null : `First start an agent ${name} that keeps its files.`),
+    reason ??
+      (history?.has_agent
+        ? null
+        : `First start an agent named ${name}, and let it keep its files.`),
   );
 
   $effect(() => followHistory(name, (result) => (response = result)));
@@ -77,9 +80,9 @@
         <Button small {reason} onclick={() => (dialog = { kind: "export" })}>Export…</Button>
       {/if}
       <Help about="snapshots">
-        <p>A snapshot has all files of the agent's folder as of one instant.</p>
-        <p>Older snapshots are thinned out.</p>
-        <p>Only an export outlasts the loss of all computers.</p>
+        <p>A snapshot is a copy of the agent's files at one moment.</p>
+        <p>Covey keeps fewer snapshots as they get older.</p>
+        <p>Export a backup too, in case you lose all your computers.</p>
       </Help>
     {/snippet}
     {#if history?.risk}
@@ -143,7 +146,7 @@
 {:else if dialog?.kind === "put"}
   <FolderDialog
     title="Put a folder into {name}"
-    sentence="Stops {name}, replaces all its files by a copy of this folder, and starts it again if it ran. The present files stay in the history. Excluded files and files behind links aren't copied."
+    sentence="Stops {name}, replaces all its files with a copy of this folder, and starts it again if it ran. The current files stay in the history. Excluded files and files behind links aren't copied."
     action="Replace the files"
     {computer}
     line={(folder) => commandLineOf("data.put", name, folder)}
@@ -153,7 +156,7 @@
 {:else if dialog?.kind === "export"}
   <FolderDialog
     title="Export {name}"
-    sentence="Writes the newest snapshot and the specification to a folder outside Covey, best on another disk. A new cluster can continue from it."
+    sentence="Saves the newest snapshot and the agent's settings to a folder outside Covey, ideally on another disk. You can import it into a new cluster."
     action="Export"
     {computer}
     line={(folder) => commandLineOf("data.export", folder, name)}

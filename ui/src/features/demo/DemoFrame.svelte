@@ -32,7 +32,7 @@
       <div class="head">
         <p>
           <strong>Demo</strong>
-          <span>Three computers that all run on this one. Nothing here is kept.</span>
+          <span>This demo simulates three computers. Nothing you do here is saved.</span>
         </p>
         <div class="switches" role="group" aria-label="Power">
           {#each tour.view?.computers ?? [] as { name, on } (name)}

@@ -24,8 +24,8 @@
 <div class="stack">
   {#if authority === null}
     <p class="quiet">
-      With a certificate of the cluster, your devices open its agents and its panel encrypted. Each
-      device installs the certificate once.
+      Open your services and this panel over HTTPS. Covey creates a certificate, which you install
+      once on each device.
     </p>
     <div class="buttons">
       <Button look="primary" reason={adminReason()} onclick={() => (dialog = "create")}>
@@ -33,13 +33,17 @@
       </Button>
     </div>
   {:else}
-    <p><strong>{authority.name}</strong> covers names in {authority.domains.join(", ")}.</p>
+    <p>
+      <strong>{authority.name}</strong> is valid for addresses that end in {authority.domains.join(
+        ", ",
+      )}.
+    </p>
     <div class="buttons">
       <Button look="primary" onclick={() => (dialog = "install")}>Install on a device…</Button>
       <Button reason={adminReason()} onclick={() => (dialog = "create")}>Replace…</Button>
       <Confirm
         action="Remove the certificate of the cluster"
-        sentence="Paired devices lose the panel, and agents this certificate. It cannot be brought back."
+        sentence="Paired devices can no longer open the panel, and your services can no longer use this certificate for HTTPS. This cannot be undone."
         reason={adminReason()}
         line={commandLineOf("https.remove")}
         onconfirm={() => https.removeAuthority()}>Remove…</Confirm

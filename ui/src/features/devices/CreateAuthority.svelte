@@ -40,15 +40,17 @@
 <Modal title={replaced ? "Replace the certificate" : "Turn on HTTPS"} {onclose}>
   <form id="create-authority" novalidate onsubmit={create}>
     {#if replaced}
-      <p>Every device has to remove the present certificate, and install the new one.</p>
+      <p>
+        You'll have to remove the current certificate from every device, and install the new one.
+      </p>
     {/if}
     <p>
-      The certificate counts only for names that end in .local, .home.arpa or .internal, and for the
-      domains that you add here. It cannot vouch for other websites.
+      The certificate is valid only for names that end in .local, .home.arpa or .internal, and for
+      the domains that you add here. It can't be used for other websites.
     </p>
     <TextField
       label="Further domains"
-      hint="Optional. Adding one later needs a new certificate."
+      hint="Optional. To add a domain later, you need a new certificate."
       placeholder="fritz.box, home.example.org"
       code
       bind:value={text}

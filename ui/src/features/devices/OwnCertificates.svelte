@@ -27,8 +27,8 @@
 </script>
 
 <p class="quiet">
-  If you have a certificate for the host name of an agent, devices need to install nothing. Choose
-  its full chain and its key together, as PEM files. Covey does not renew it.
+  If you have a certificate for your own domain, you don't need to install anything on your devices.
+  Choose its full chain and its key together, as PEM files. Covey does not renew it.
 </p>
 {#if certificates.length > 0}
   <ul aria-label="Your own certificates">
@@ -38,7 +38,7 @@
         <span class="quiet">{expires > now() ? "Until" : "Expired"} {formatDateTime(expires)}</span>
         <Confirm
           action="Remove the certificate for {hosts.join(', ')}"
-          sentence="Devices can no longer verify these names by it."
+          sentence="Covey stops using this certificate, so browsers may show a warning for these names."
           reason={operatorReason()}
           onconfirm={() => https.removeCertificate(secret)}>Remove…</Confirm
         >

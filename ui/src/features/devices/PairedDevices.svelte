@@ -16,12 +16,12 @@
 
   let isPairing = $state(false);
 
-  const reason = isOnOtherDevice() ? "Only on the computer itself." : null;
+  const reason = isOnOtherDevice() ? "You can only do this on the computer itself." : null;
 </script>
 
 <p class="quiet">
-  A paired phone or tablet opens the panel of this computer from your network. All other devices get
-  nothing.
+  Pair a phone or tablet to open this panel from your network. Devices that aren't paired can't open
+  it.
 </p>
 {#if devices.length > 0}
   <ul aria-label="Paired devices">
@@ -31,7 +31,7 @@
         <span class="quiet" title={DEVICE_ROLES[role].hint}>{DEVICE_ROLES[role].label}</span>
         <Confirm
           action="Revoke {name}"
-          sentence="The device loses the panel at once."
+          sentence="The device immediately loses access to the panel."
           {reason}
           line={commandLineOf("device.revoke", name)}
           onconfirm={() => https.revokeDevice(name)}>Revoke…</Confirm

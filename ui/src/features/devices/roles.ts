@@ -10,6 +10,6 @@ export const DEVICE_ROLES = {
   },
   operator: {
     label: "Operator",
-    hint: "Also runs any program, and so can do all that you can do on this computer.",
+    hint: "Can also run any program, which gives it the same access to this computer as you.",
   },
 } satisfies Record<DeviceRole, { label: string; hint: string }>;

@@ -20,7 +20,7 @@
 
 {#if isExposed && !draft.isOn}
   <p class="proposal">
-    A flaw in this program would open all your files to everybody on the network.
+    A security bug in this program could expose all your files to everybody on your network.
     <Button small onclick={() => (draft.isOn = true)}>Block access</Button>
   </p>
 {/if}

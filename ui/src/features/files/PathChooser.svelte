@@ -84,7 +84,7 @@
           <Button
             look="icon"
             aria-label="Folder above"
-            reason={listing?.parent ? null : "No folder is above."}
+            reason={listing?.parent ? null : "This is the top folder."}
             onclick={() => open(listing?.parent ?? "~")}><ArrowUp /></Button
           >
           <Button look="icon" aria-label="Home folder" onclick={() => open("~")}><House /></Button>

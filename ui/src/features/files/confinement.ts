@@ -31,5 +31,5 @@ export function confinementFault(draft: ConfinementDraft): string | undefined {
   const { read = [], write = [] } = confinementField(draft).confinement ?? {};
   return [...read, ...write].every((path) => path.startsWith("/"))
     ? undefined
-    : "Enter the whole path of each allowed folder, for example /srv/photos.";
+    : "Enter the full path of each allowed folder, for example /srv/photos.";
 }

@@ -7,7 +7,7 @@
   const { agent, onanswer }: Props = $props();
 </script>
 
-<Modal title="Change {agent} from away?" onclose={() => onanswer(false)}>
+<Modal title="Change {agent} while you're away?" onclose={() => onanswer(false)}>
   <p>
     This computer is away and cannot see {agent}, which may run at home. The change takes effect
     there when this computer is back.

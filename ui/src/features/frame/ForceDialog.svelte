@@ -15,7 +15,7 @@
   <ul>
     {#each forcing.risks as risk (risk)}<li>{risk}.</li>{/each}
   </ul>
-  <p>Nothing was changed. If you go on, this data may be lost or out of reach.</p>
+  <p>Nothing was changed. If you continue, this data may be lost or out of reach.</p>
   {#snippet footer()}
     <Button look="danger" onclick={() => forcing.answer(true)}>Go on anyway</Button>
     <Button look="primary" onclick={() => forcing.answer(false)}>Cancel</Button>

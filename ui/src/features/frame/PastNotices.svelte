@@ -21,7 +21,7 @@
         >
       </li>
     {:else}
-      <li class="quiet">Results of your actions are listed here until the panel is closed.</li>
+      <li class="quiet">Results of your actions are listed here until you close the panel.</li>
     {/each}
   </ul>
 </Modal>

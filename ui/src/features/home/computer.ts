@@ -48,7 +48,7 @@ export function describeAbsence({ state, since, away }: NodeView, now: number): 
 
 /** Explains an unusual state of a reachable computer; undefined in the usual state. */
 export function describeCondition({ state, away, scheduling }: NodeView): string | undefined {
-  if (state === "suspect") return "Answers late; figures may be old";
+  if (state === "suspect") return "Slow to respond; figures may be old";
   if (state === "resuming") return "Waking up";
   if (away) return "Away from home";
   if (scheduling === undefined) return undefined;

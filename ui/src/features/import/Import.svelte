@@ -49,7 +49,7 @@
       <PathField
         label="File"
         kind="file"
-        hint="A compose file, a Procfile, or the MCP file of an assistant. You can also drop it here. A file that you import again changes only what differs."
+        hint="A compose file, a Procfile, or the MCP file of an assistant. You can also drop it here. If you import a file again, Covey applies only what changed."
         error={tried ? fault : undefined}
         bind:value={path}
       />

@@ -43,7 +43,7 @@
   const namesWithData = $derived(steps.filter((step) => step.has_data).map((step) => step.name));
   const conflicts = $derived(draft.namesOf("replace"));
   const reason = $derived.by(() => {
-    if (!draft.isCurrent) return "The plan is being read.";
+    if (!draft.isCurrent) return "Preparing the plan…";
     if (draft.changes.length === 0) return "There is nothing to change.";
     if (conflicts.length > 0 && !draft.replace) return "Some names are taken.";
     const secret = draft.missingSecrets.find((name) => !draft.secretValues[name]);
@@ -123,8 +123,8 @@
       {/each}
       {#if file.text !== undefined}
         <p class="quiet small">
-          Only this text was read, and no file beside it, such as .env. To include those, go back
-          and choose the file.
+          Covey read only this text, not the files next to it, such as .env. To include them, go
+          back and choose the file.
         </p>
       {/if}
     {/if}

@@ -35,7 +35,7 @@
       {#if draft.isNamed}<p>To keep it, go back and choose another name.</p>{:else}
         <TextField
           label="Prefix for the new names"
-          hint="Any short word. With new, {conflicts[0] ?? 'web'} becomes new-{conflicts[0] ??
+          hint="Any short word. With “new”, {conflicts[0] ?? 'web'} becomes new-{conflicts[0] ??
             'web'}."
           fault={draft.prefixFault}
           bind:value={draft.prefix}

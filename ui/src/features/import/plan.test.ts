@@ -24,7 +24,9 @@ const plan: ImportPlan = {
 
 test("notes name no command, and a field replaces its note", () => {
   expect(needsOf(plan, "secret")).toEqual([secret]);
-  expect(sentencesOf(plan, "to_do")).toEqual([expect.stringMatching(/^db: Covey builds no/)]);
+  expect(sentencesOf(plan, "to_do")).toEqual([
+    expect.stringMatching(/^db: Covey doesn't build images/),
+  ]);
   expect(sentencesOf(plan, "changed")).toEqual(["db and web: healthcheck true: a connection"]);
 });
 
@@ -50,6 +52,6 @@ test("summary tells a first start from a change and from no change", () => {
   const outcomes = [{ ...step("change"), error: "It ended." }];
 
   expect(summaryOf([step("add")], [step("add")], undefined)).toBe("Covey starts 1 agent.");
-  expect(summaryOf([step("keep")], [], undefined)).toBe("The cluster has all of it already.");
+  expect(summaryOf([step("keep")], [], undefined)).toBe("Your cluster already matches this file.");
   expect(summaryOf(changes, changes, outcomes)).toBe("0 of 2 changes applied.");
 });

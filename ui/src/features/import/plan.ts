@@ -45,7 +45,7 @@ function noteText({ need, text }: ImportNote): string | undefined {
     case "profile":
       return `belongs to the profile ${need.name}`;
     case "image":
-      return `Covey builds no images: ${need.name} has to be on a computer already`;
+      return `Covey doesn't build images: ${need.name} has to be on a computer already`;
     case "variable":
     case "secret":
       return undefined;
@@ -117,7 +117,7 @@ export function summaryOf(
   outcomes: readonly ImportOutcome[] | undefined,
 ): string {
   if (steps.length === 0) return "The file has no service that can be started.";
-  if (changes.length === 0) return "The cluster has all of it already.";
+  if (changes.length === 0) return "Your cluster already matches this file.";
   const isFirst = isFirstStart(changes);
   const total = pluralize(changes.length, isFirst ? "agent" : "change");
   if (outcomes === undefined) {

@@ -118,7 +118,7 @@
   <PathField
     label="Folder for the results"
     kind="folder"
-    hint="Files that the command creates or changes are saved here; none of yours is replaced.{isMap
+    hint="Files that the command creates or changes are saved here. Your own files are never overwritten.{isMap
       ? ''
       : ' Without a folder, you can download them for a week.'}"
     bind:value={results}

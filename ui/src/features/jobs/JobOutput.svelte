@@ -54,7 +54,9 @@
 {:else if output.value.text === ""}
   <p class="quiet">{isLive ? "No output yet." : "No output."}</p>
 {:else}
-  {#if output.value.is_cut}<p class="quiet">This is the end of a longer output.</p>{/if}
+  {#if output.value.is_cut}<p class="quiet">
+      The output is long, so only its last part is shown.
+    </p>{/if}
   <!-- A region that scrolls must be reachable by keyboard. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
   <pre

@@ -13,7 +13,7 @@
   <div class="fields">
     <NumberField
       label="Memory limit (MiB)"
-      hint={options.memoryMib === null ? "No limit." : "A job above this limit is ended."}
+      hint={options.memoryMib === null ? "No limit." : "Covey stops a job that uses more."}
       min={1}
       bind:value={options.memoryMib}
     />

@@ -77,8 +77,8 @@
             <Confirm
               action="Cancel {map.name}"
               sentence={map.kind === "map"
-                ? "Running jobs end, and no others begin. The results so far are kept, and the window that started it can resume it."
-                : "The command is ended."}
+                ? "Running jobs stop, and no new ones start. You keep the results so far, and can resume from the window where you started the job."
+                : "Covey stops the command."}
               keep="Keep job"
               reason={operatorReason()}
               line={commandLineOf("map.cancel", map.name)}
@@ -114,7 +114,7 @@
         {/if}
         {#if map.renamed > 0}
           <p>
-            The results of {pluralize(map.renamed, "job")} got other names, so that no file was replaced.
+            The results of {pluralize(map.renamed, "job")} were renamed, so that no file was replaced.
           </p>
         {/if}
         {#if isOpen}<MapItems {map} />{/if}

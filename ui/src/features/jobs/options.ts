@@ -42,7 +42,7 @@ export const limitsOf = ({ memoryMib, cpuPercent }: JobOptions) => ({
 export const limitsFault = ({ memoryMib, cpuPercent }: JobOptions): string | null =>
   [memoryMib, cpuPercent].every((limit) => limit === null || (Number.isInteger(limit) && limit > 0))
     ? null
-    : "A limit is a whole number above zero, or empty.";
+    : "Enter a whole number above zero for each limit, or leave it empty.";
 
 export const envOf = ({ variables }: JobOptions): Record<string, string> =>
   Object.fromEntries(
@@ -57,7 +57,7 @@ export function variablesFault({ variables }: JobOptions): string | null {
     /^[A-Za-z_]\w*$/u.test(name.trim()) || (name.trim() === "" && value === "");
   return variables.every(isValid)
     ? null
-    : "The name of a variable has letters, digits and underscores, such as LOG_LEVEL.";
+    : "Use only letters, digits and underscores in variable names, such as LOG_LEVEL.";
 }
 
 /** Turns a typed text into a name that the node accepts; empty if no such name is left. */

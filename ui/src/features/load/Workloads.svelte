@@ -28,9 +28,7 @@
 <table aria-label="What kept {computer.name} busy">
   <thead>
     <tr>
-      <th scope="col"
-        >Busy with, {moment ? `at ${formatTime(moment.at, Date.now())}` : "on average"}</th
-      >
+      <th scope="col">Usage {moment ? `at ${formatTime(moment.at, Date.now())}` : "on average"}</th>
       <th scope="col" class="number" title="Average share of the whole computer">CPU</th>
       <th scope="col" class="number memory" title="Highest use">Memory</th>
     </tr>

@@ -80,7 +80,7 @@
     {#if (runwayMs(account) ?? Infinity) < LOW_RUNWAY_MS}
       <StatusMark tone="warn" label={formatRunway(account)} />
     {:else}
-      <span title="By what tasks cost in the last hour">{formatRunway(account)}</span>
+      <span title="Estimated from what tasks cost in the last hour">{formatRunway(account)}</span>
     {/if}
   {/snippet}
 </DataGrid>

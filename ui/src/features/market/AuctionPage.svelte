@@ -140,8 +140,9 @@
     <Section title="Rules" card>
       <p class="quiet">
         {auction.rule}
-        {#if auction.reservation}A late bid extends the auction. The price is held until the
-          reservation ends. Time in which it could not be used is refunded.{/if}
+        {#if auction.reservation}A late bid extends the auction. The winner's credits are on hold
+          until the reservation is over. Covey refunds any time when the computer or model was
+          unavailable.{/if}
         {#if auction.qualification.capability}Only agents that offer “{auction.qualification
             .capability}” may bid.{/if}
         {#if invited > 0}

@@ -22,7 +22,7 @@
     ascending: {
       action: "Bid",
       label: "Your bid",
-      hint: "Held while you lead, returned if you are outbid.",
+      hint: "Your credits are on hold while you lead. You get them back if you are outbid.",
     },
     descending: {
       action: "Buy",
@@ -55,7 +55,7 @@
   const held = $derived(
     market.accounts.find(({ account }) => account === bidder?.account)?.held ?? 0,
   );
-  const heldText = $derived(held > 0 ? ` On hold: ${formatCredits(held)} of these.` : "");
+  const heldText = $derived(held > 0 ? ` That includes ${formatCredits(held)} on hold.` : "");
   const names = $derived(
     Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { label: agent ?? "Yourself" }])),
   );

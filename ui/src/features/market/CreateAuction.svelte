@@ -119,7 +119,7 @@
     <TextField
       label="What do you sell?"
       placeholder="The window seat"
-      hint="Only credits change hands. For the time of a computer, reserve it instead."
+      hint="Only credits change hands. To get time on a computer, reserve it instead."
       maxlength={200}
       bind:value={lot}
     />
@@ -137,7 +137,7 @@
       <Columns>
         <TextField
           label="Only agents that offer"
-          hint="Such as gpu. Empty: open to all."
+          hint="A skill, such as gpu. Leave it empty to let everyone bid."
           bind:value={capability}
         />
         <label class="check">

@@ -67,7 +67,7 @@
   <span class="to">
     <Field
       label="Account"
-      hint="Computer or agent. Empty: this computer."
+      hint="A computer or an agent. Leave it empty for this computer."
       fault={target === null ? reason : null}
     >
       {#snippet children({ id, describedby, invalid })}

@@ -108,7 +108,7 @@
     <p role="status">{outlook}</p>
     {#if !cluster.alone}
       <TextField
-        label={obstacle ? "Your bid (credits)" : "Keep it for up to (credits)"}
+        label={obstacle ? "Your bid (credits)" : "Highest automatic bid (credits)"}
         hint={obstacle
           ? "Optional. A new auction starts with your bid of 1 credit an hour."
           : "Optional. If someone wants this time while you are away, Covey bids for you."}

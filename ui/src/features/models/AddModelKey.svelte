@@ -71,7 +71,9 @@
       {#each created.addresses as address (address)}
         <p class="line"><code>{address}/v1</code><Copy text="{address}/v1" what={address} /></p>
       {:else}
-        <p class="quiet">This computer is not in a home network, so no device reaches it now.</p>
+        <p class="quiet">
+          This computer is not on a home network, so other devices can't reach it now.
+        </p>
       {/each}
       <p class="quiet">
         The key works with the address of any of your computers. Programs for Anthropic or Ollama

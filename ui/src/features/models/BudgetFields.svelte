@@ -9,8 +9,8 @@
 
   const PERIODS = {
     none: { label: "No limit" },
-    day: { label: "Each day", hint: "The budget is full again at midnight UTC." },
-    month: { label: "Each month", hint: "The budget is full again on the first of the month." },
+    day: { label: "Each day", hint: "The budget resets at midnight UTC." },
+    month: { label: "Each month", hint: "The budget resets on the first of the month." },
   };
 </script>
 

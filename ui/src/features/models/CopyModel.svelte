@@ -20,9 +20,9 @@
 
   /** Choice of a file, which equals the name of no model. */
   const FILE = " file";
-  const FILE_HINT = "The file goes to the folder of Covey on the other computer.";
+  const FILE_HINT = "The file goes to Covey's data folder on the other computer.";
   const MODEL_HINT =
-    "A model of Ollama goes to the shared Ollama there, and one of llama.cpp arrives as a file.";
+    "An Ollama model is added to the shared Ollama there. A llama.cpp model is copied as a file.";
 
   const chosen = $state({ model: "", from: "", to: "" });
   let path = $state("");
@@ -93,7 +93,7 @@
         bind:value={() => to, (value) => (chosen.to = value)}
       />
     {:else}
-      <p class="quiet">No computer that lacks this model is on.</p>
+      <p class="quiet">No computer that is online needs a copy of this model.</p>
     {/if}
     {#if fault !== null}<p class="fault" role="alert">{fault}</p>{/if}
   </form>

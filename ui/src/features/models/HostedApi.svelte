@@ -91,8 +91,8 @@
     />
     <TextField label="Name" bind:value={name} />
     <p class="quiet">
-      All models of the provider appear by themselves. Everyone who uses one of your computers can
-      spend the credit of this key.
+      The provider's models appear automatically. Everyone who uses one of your computers can spend
+      the credit of this key.
     </p>
     {#if fault !== null}<p class="fault" role="alert">{fault}</p>{/if}
   </form>

@@ -26,7 +26,7 @@
 
   const addReason = $derived.by(() => {
     if (name.trim() === "") return "Enter a name.";
-    if (/[=,;]/u.test(name)) return "A name has no comma, semicolon or equals sign.";
+    if (/[=,;]/u.test(name)) return "A name can't contain a comma, semicolon or equals sign.";
     if (aliases.some((alias) => alias.name === name.trim())) return "This name exists already.";
     if (chosen.length === 0) return "Choose a model.";
     return busy ? "In progress." : reason;
@@ -60,7 +60,8 @@
   {/snippet}
   {#if aliases.length === 0}
     <p class="quiet">
-      Let a program that asks for gpt-4o use a model of yours, or join models whose names differ.
+      Give your models another name (an alias). For example, a program that asks for gpt-4o can get
+      one of your models. Several models can share a name.
     </p>
   {:else}
     <ul>
@@ -87,7 +88,7 @@
           </label>
         {/each}
       </fieldset>
-      <p class="quiet">A hosted model gets a request only if none of your own answers.</p>
+      <p class="quiet">A hosted model gets a request only if none of your own models answers.</p>
       {#if fault !== null}<p class="fault" role="alert">{fault}</p>{/if}
     </form>
     {#snippet footer()}

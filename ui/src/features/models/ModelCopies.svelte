@@ -33,9 +33,7 @@
           <Confirm
             action="Cancel the copy"
             keep="Keep it"
-            sentence="The model does not arrive on {nodeName(
-              copy.to,
-            )}. A later copy may start over."
+            sentence="Stops copying the model to {nodeName(copy.to)}. A later copy may start over."
             {reason}
             onconfirm={() => oncancel(copy)}>Cancel…</Confirm
           >

@@ -30,7 +30,7 @@
           {pluralize(offer.models.length, "model")} at port {offer.port}
         </span>
         {#if needsKey}
-          <Field label="Key of {offer.spec.name}" hint="The server demands its API key.">
+          <Field label="Key of {offer.spec.name}" hint="The server needs an API key.">
             {#snippet children({ id, describedby })}
               <input
                 {id}

@@ -69,7 +69,7 @@
           action="Remove {server.id}"
           sentence={urlOf(server) === undefined
             ? "Your computers no longer offer its models. The server itself keeps running."
-            : "Your computers no longer offer its models. Its key, if any, stays among the secrets in Settings."}
+            : "Your computers no longer offer its models. Its key, if any, stays under Secrets in Settings."}
           {reason}
           onconfirm={() => removeAgent(server.id)}>Remove…</Confirm
         >

@@ -15,8 +15,8 @@
 
   const LABELS = {
     preferred: "First choice",
-    normal: "When it is fastest",
-    fallback: "When no other answers",
+    normal: "Use when it is fastest",
+    fallback: "Use when no other answers",
     separate: "Only for its own models",
   } as const satisfies Record<ServerPriority, string>;
 

@@ -67,10 +67,10 @@
     <TextField
       label="Address"
       placeholder="localhost:5001"
-      hint="A server on this computer or in your network that is compatible with OpenAI."
+      hint="Any OpenAI-compatible server on this computer or your network."
       bind:value={text}
     />
-    <Field label="Key of the server" hint="Only if the server demands one. Stored as a secret.">
+    <Field label="Key of the server" hint="Only if the server needs one. Stored as a secret.">
       {#snippet children({ id, describedby })}
         <input
           {id}

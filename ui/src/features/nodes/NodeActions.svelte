@@ -65,7 +65,7 @@
       </p>
       <Field
         label="Deadline"
-        hint="Afterwards, remaining agents restart elsewhere without their state."
+        hint="After this time, any remaining agents restart elsewhere without their state."
       >
         {#snippet children({ id, describedby })}
           <select {id} bind:value={minutes} aria-describedby={describedby}>

@@ -77,7 +77,7 @@
 </Properties>
 {#if !node.this}
   <p class="quiet note">
-    Name, hosting, labels and portability are changed in the window of {node.name} itself.
+    To change its name, hosting, labels or laptop setting, open Covey on {node.name} itself.
   </p>
 {/if}
 

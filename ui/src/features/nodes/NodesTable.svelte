@@ -98,7 +98,7 @@
     },
     {
       key: "memory",
-      title: "Memory",
+      title: "Memory used",
       width: "148px",
       from: 800,
       order: (a, b) => memoryShare(a) - memoryShare(b),
@@ -106,9 +106,9 @@
     },
     {
       key: "disk",
-      title: "Disk",
+      title: "Disk used",
       width: "148px",
-      from: 930,
+      from: 1_010,
       order: (a, b) => diskShare(a) - diskShare(b),
       plain: (node) => diskText(node),
     },
@@ -123,7 +123,7 @@
       key: "role",
       title: "Role",
       width: "72px",
-      from: 1_020,
+      from: 1_100,
       plain: (node) => ROLES[node.role].label,
     },
     {

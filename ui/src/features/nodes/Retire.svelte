@@ -87,9 +87,9 @@
     <a href={pageHref("jobs", { schedule: name })}>Change or remove {name}</a>
   {:else if name !== null}
     {#if kind === "agent" && cluster.agent(name)?.pin === node.id}
-      Its chosen computer is {node.name}: open it, and choose another with Move.
+      It is set to run on {node.name}. Open it, and click Move to choose another computer.
     {:else if kind === "agent"}
-      Its page gives the reason for each computer.
+      Open its page to see why each computer can't run it.
     {/if}
     <a href={agentHref(name)}>Open {name}</a>
   {/if}
@@ -116,13 +116,13 @@
   <div class="body">
     {#if isDone}
       <p role="status">
-        {node.name} is no longer in the cluster, which keeps its agents and all its snapshots. You can
-        switch it off.
+        {node.name} is no longer in the cluster. Your other computers have its agents and all its snapshots.
+        You can switch it off.
       </p>
       {@render volumeWarning()}
       <p>
-        <strong>Save your own files first:</strong> the results of jobs and the external volumes of containers,
-        also of removed ones, are only on its disk. The disk also has copies of your data and secrets,
+        <strong>Save your own files first:</strong> job results and external volumes, including those
+        from removed containers, are only on its disk. The disk also has copies of your data and secrets,
         so before you give it away, erase it with the reset function of its operating system.
       </p>
     {:else if absence}
@@ -143,7 +143,7 @@
     {:else if view}
       <p>
         Covey first moves the agents and their snapshots off {node.name}, and then removes it from
-        the cluster. Files in its own folders, such as the results of jobs, stay on its disk.
+        the cluster. Files in its own folders, such as job results, stay on its disk.
       </p>
       {@render volumeWarning()}
       <ol aria-label="Steps" aria-live="polite">

@@ -20,9 +20,9 @@
       with the rest of the cluster. You can switch this computer off.
     </p>
     <p>
-      <strong>Save your own files first:</strong> the results of jobs, and the volumes and mounted folders
-      of containers that ran here, were not copied. The disk also has copies of your data and secrets,
-      so before you give it away, erase it with the reset function of its operating system.
+      <strong>Save your own files first:</strong> job results, and volumes and bind mounts that have no
+      snapshots, were not copied. The disk also has copies of your data and secrets, so before you give
+      it away, erase it with the reset function of its operating system.
     </p>
   </section>
 {/if}

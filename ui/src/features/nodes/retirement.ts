@@ -62,7 +62,12 @@ export function retirementSteps(view: RetirementView, isRunning: boolean): Retir
           ? "Checked again once the agents have moved."
           : "Every snapshot is on another computer.",
     ),
-    step("Removal from the cluster", "computer", true, "Happens last, and only if all is safe."),
+    step(
+      "Removal from the cluster",
+      "computer",
+      true,
+      "Covey does this last, and only if the steps above succeed.",
+    ),
   ];
   const current = steps.find(({ state }) => state !== "done");
   if (isRunning && current?.state === "open") current.state = "running";

@@ -15,7 +15,7 @@
   <span class="digits number" aria-hidden="true">{codeDigits(digits)}</span>
   <div>
     <p class="words" aria-hidden="true">{words.join(" · ")}</p>
-    <p class="hint">Digits and words are one code. Compare all of it.</p>
+    <p class="hint">Compare both the digits and the words.</p>
   </div>
 </div>
 

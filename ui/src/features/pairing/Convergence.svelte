@@ -38,7 +38,7 @@
     No other members.
   {:else}
     In sync with {count(inSyncCount)} of {pluralize(otherNodes.length, "other member")}.
-    {#if silencesMs.length > 0}The slowest was heard {formatLag(Math.max(...silencesMs))} ago.{/if}
+    {#if silencesMs.length > 0}The slowest last responded {formatLag(Math.max(...silencesMs))} ago.{/if}
   {/if}
 </p>
 {#if otherNodes.length > 0}

@@ -9,8 +9,9 @@
   const HINTS = {
     cluster:
       "If one computer fails, its agents continue on the other. They can use the files of the user who runs Covey there.",
-    confined: "Agents of other computers run here only if they are confined or in a container.",
-    own: "Agents of other computers do not run here, even if theirs fails.",
+    confined:
+      "Agents from other computers run here only if they are confined (sandboxed) or in a container.",
+    own: "Agents from other computers do not run here, so they can't fail over to this computer.",
   } as const satisfies Record<ProgramPolicy, string>;
 </script>
 

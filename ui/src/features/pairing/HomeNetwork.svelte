@@ -23,8 +23,8 @@
   label="Portable"
   on={portable}
   hint={portable
-    ? "Last choice for agents of others and for snapshots. Away from home, it runs only its own agents."
-    : "Switch this on for a computer that is carried around."}
+    ? "Covey uses this computer last for snapshots and for other computers' agents. Away from home, it runs only its own agents."
+    : "Turn this on for a laptop that you take with you."}
   onchange={onportable}
 />
 <div class="network">
@@ -43,7 +43,7 @@
   {:else if network}
     <Confirm
       action="Mark as home"
-      sentence="Every device in this network can then open the agents that are shared with the local network, and agents of others may run here."
+      sentence="Every device in this network can then open the agents that are shared with the local network, and agents from other computers may run here."
       line="covey node home"
       onconfirm={() => onhome(true)}>Mark as home…</Confirm
     >

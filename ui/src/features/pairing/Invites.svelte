@@ -106,7 +106,7 @@
       />
       <Button
         small
-        title="For a computer that you reach by a USB stick"
+        title="Save the invite as a file, for example on a USB stick"
         onclick={() => saveFile("covey-invite.txt", `${visibleInvite.link}\n`, "text/plain")}
       >
         Save as file
@@ -139,14 +139,16 @@
     <div class="below">
       <Confirm
         action="Revoke all"
-        sentence="No invite or join key admits a computer any more. Members stay."
+        sentence="All invites and join keys stop working. Computers that have already joined stay in the cluster."
         {reason}
         onconfirm={onrevokeall}>Revoke all…</Confirm
       >
     </div>
   {/if}
 {:else}
-  <p class="quiet below">For a computer that is not listed nearby, or one without a screen.</p>
+  <p class="quiet below">
+    Use an invite if a computer isn't listed under Nearby, or has no screen.
+  </p>
 {/if}
 
 <style>

@@ -32,8 +32,8 @@
     {/if}
   </ul>
   <p class="quiet">
-    Existing names in another cluster keep their data; conflicts are recorded as events. Archives
-    can be restored under Computers, Membership.
+    If the other cluster already uses a name, it keeps its own data, and Activity shows the
+    conflict. You can restore archives under Computers, Roles and invites.
   </p>
   {#snippet footer()}
     <Button onclick={() => onanswer(false)}>Cancel</Button>

@@ -60,18 +60,20 @@
     {#if !isRemoved}
       <p>
         Covey removes {name} at once, and revokes all invites and join keys. It cannot erase that disk:
-        unless the disk is encrypted, its finder can read the following.
+        unless the disk is encrypted, whoever has it can read the following.
       </p>
     {:else if view?.held.is_removed}
       <p role="status">
         {#if view.uninformed.length === 0}
-          Every computer knows of the removal.
+          All your computers know that it was removed.
         {:else}
-          <strong>Not heard yet: {list(view.uninformed.map((id) => cluster.nodeName(id)))}.</strong>
+          <strong
+            >Not confirmed yet by {list(view.uninformed.map((id) => cluster.nodeName(id)))}.</strong
+          >
           Until a computer has been connected to the others, it may still accept {name}.
         {/if}
       </p>
-      <p>Unless its disk is encrypted, its finder can read the following.</p>
+      <p>Unless its disk is encrypted, whoever has it can read the following.</p>
     {/if}
     {#if view}
       {@const { held, schedules } = view}
@@ -91,7 +93,10 @@
           <p class="quiet">None that is still in use.</p>
         {/each}
         {#if held.secrets.length > 0}
-          <p class="quiet">First replace each at its provider, so that the old value is useless.</p>
+          <p class="quiet">
+            First replace each secret at the service that issued it, so that the old value stops
+            working.
+          </p>
         {/if}
       </section>
       <section>
@@ -117,7 +122,7 @@
       {#if held.admitted.length > 0}
         <section>
           <h3>Computers that it admitted</h3>
-          <p class="quiet">They stay members. Remove those that you do not know.</p>
+          <p class="quiet">They stay in the cluster. Remove any that you don't recognize.</p>
           {#each cluster.nodes.filter(({ id }) => held.admitted.includes(id)) as member (member.id)}
             <p class="row">
               {member.name}

@@ -90,7 +90,7 @@
                 node.agents === 0
                   ? "No agents run there."
                   : `${pluralize(node.agents, "agent")} there ${node.agents === 1 ? "moves" : "move"} to other computers, or ${node.agents === 1 ? "waits" : "wait"}.`,
-                "Computers that it admitted stay members. Remove unknown ones.",
+                "Computers that it let in stay in the cluster. Remove any that you don't recognize.",
               ]}
               onconfirm={() => onrevoke(node.id, node.name)}
             >

@@ -59,7 +59,7 @@
 {#if nearby.length === 0}
   <p class="none">
     <span class="pulse" aria-hidden="true"></span>
-    Searching for other computers. Open Covey on one in this network, and it appears here.
+    Searching for other computers. Open Covey on another computer on this network, and it appears here.
   </p>
 {:else}
   <ul>
@@ -70,7 +70,7 @@
           <span class="note">
             {host.members > 1
               ? `Cluster of ${pluralize(host.members, "computer")}`
-              : `${osLabel(host.os)} · on its own`} · {FOUND_BY[host.discovered_by]} ·
+              : `${osLabel(host.os)} · not paired yet`} · {FOUND_BY[host.discovered_by]} ·
             <span class="whole">{ago(host.seen, now)}</span>
           </span>
           {#if asking.includes(host.node)}
@@ -79,7 +79,8 @@
             <strong>{host.name} invites this computer</strong>
           {:else if alone && host === firstSingle}
             <span class="advice">
-              Ask from a laptop, and accept on the computer that usually stays on.
+              Press Ask to join on the computer that you're adding. Then accept on the one that
+              usually stays on.
             </span>
           {:else if !alone && host.members > 1}
             <span class="note">To join it, leave this cluster first.</span>

@@ -45,7 +45,7 @@
       {:else}
         {ownRequest.name} shows the same code: press Accept there.
       {/if}
-      If the codes differ, cancel: someone may be intercepting.
+      If the codes differ, cancel: someone may be intercepting the connection.
     </p>
     <EitherComputer {programs} onchange={onprograms} />
   {:else if ownRequest.phase.kind === "refused"}
@@ -53,7 +53,9 @@
       {ownRequest.phase.reason === "version" ? update : REFUSALS[ownRequest.phase.reason]}
     </p>
   {:else if ownRequest.phase.kind === "unreachable"}
-    <p class="soft">Check that Covey runs there, and that both computers are on one network.</p>
+    <p class="soft">
+      Check that Covey runs there, and that both computers are on the same network.
+    </p>
   {/if}
   <div class="row">
     {#if ownRequest.unconfirmed && ownRequest.digits && !hasFailed}

@@ -12,7 +12,7 @@
   on={programs !== "own"}
   hint={programs === "own"
     ? "Only agents started on this computer run here."
-    : "Agents of all operators can run here, also when their own computer fails."}
+    : "Any computer with the Operator or Admin role can run agents here, or let them fail over to this computer."}
   onchange={(on) => onchange(on ? "cluster" : "own")}
 />
 {#if programs !== "own"}
@@ -20,14 +20,14 @@
     <Toggle
       label="Only if confined or in a container"
       on={programs === "confined"}
-      hint="Their agents and jobs then get none of your folders. Confinement needs Linux 6.12 or later."
+      hint="Their agents and jobs then can't open your folders. Confining a program in a sandbox needs Linux 6.12 or later."
       onchange={(on) => onchange(on ? "confined" : "cluster")}
     />
   </div>
 {/if}
 <p class="quiet">
-  An agent that is not confined has the same access to this computer as you. Allow those only if you
-  trust all operators. Built-in agents always run.
+  An agent that is not confined has the same access to this computer as you. Allow that only if you
+  trust every computer with the Operator or Admin role. Built-in agents always run.
 </p>
 
 <style>

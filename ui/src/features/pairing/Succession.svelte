@@ -45,14 +45,15 @@
               small={false}
               effects={[
                 `${name} can then admit and remove computers, and run programs on ${self.name}.`,
-                `Go on only if all admins are lost for good, and ${name} shows this key: ${fingerprint(id)}.`,
+                `Continue only if all admins are lost for good, and ${name} shows this key: ${fingerprint(id)}.`,
                 "Agents, data, secrets, schedules and settings stay as they are.",
               ]}
               onconfirm={() => acceptSuccessor(id, name)}>Accept {name} as admin…</Danger
             >
           {:else}
             <p class="quiet">
-              That does not count here. On an admin, change the role of {name}, or remove it.
+              This computer doesn't accept that. On an admin computer, change the role of {name}, or
+              remove it.
             </p>
           {/if}
         {/each}
@@ -66,7 +67,7 @@
             name={self.name}
             small={false}
             effects={[
-              "Each other computer follows only after you confirm it there, on this page.",
+              "You then need to open this page on each other computer, and accept the new admin there.",
               "Agents, data, secrets, schedules and settings stay as they are.",
               "The lost admins keep their rights until you remove them.",
             ]}

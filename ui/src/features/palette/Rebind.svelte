@@ -70,8 +70,9 @@
       <Button
         type="submit"
         look="primary"
-        reason={keys === "" || conflictingAction ? "Press keys that no other action has." : null}
-        >Save</Button
+        reason={keys === "" || conflictingAction
+          ? "Press keys that aren't used by another action."
+          : null}>Save</Button
       >
       {#if hasCustomKeys}<Button onclick={() => setAppearance({ keys: {} })}>Reset all</Button>{/if}
     </div>

@@ -99,8 +99,8 @@
   </ul>
 {:else}
   <p class="quiet none">
-    See a problem when a value passes a limit, such as the memory of an agent or the temperature of
-    a computer.
+    Add a rule to be warned when a value passes a limit, such as an agent's memory or a computer's
+    temperature.
   </p>
 {/if}
 <details ontoggle={loadMetrics}>

@@ -98,7 +98,7 @@
     <PathField
       label="Save backups in"
       kind="folder"
-      hint="Best on another disk. Each run adds a full archive, and the newest seven stay."
+      hint="Choose another disk if you can. Each run saves a full archive, and Covey keeps the newest seven."
       bind:value={draft.destination}
     />
     <ComputerField
@@ -109,7 +109,7 @@
     <PathField
       label="Save backups in"
       kind="folder"
-      hint="Best on another disk. Each run exports the settings and snapshots of all agents with data, but no secrets and no compose text: keep your own copy of those. The last two exports stay."
+      hint="Choose another disk if you can. Each run exports the settings and snapshots of all agents with data, and Covey keeps the last two exports. Secrets and compose files aren't included, so keep your own copy of them."
       bind:value={draft.destination}
     />
     <ComputerField

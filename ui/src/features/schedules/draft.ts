@@ -106,7 +106,7 @@ export function draftFault(draft: ScheduleDraft): string | null {
   if (draft.template === "export")
     return isWhole(draft.destination) ? null : "Choose a folder, such as /mnt/backup.";
   if (![draft.source, draft.destination].every(isWhole))
-    return "Choose both folders, or enter their whole paths, such as ~/Photos.";
+    return "Choose both folders, or enter their full paths, such as ~/Photos.";
   if (withSlash(draft.destination).startsWith(withSlash(draft.source)))
     return "Save the backups outside the folder that is backed up.";
   return null;

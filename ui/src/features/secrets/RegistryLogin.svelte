@@ -48,7 +48,7 @@
     <TextField label="User" fault={required(user)} bind:value={user} />
     <SecretField
       label="Password or access token"
-      hint="Stored and sent encrypted. A token that can only read is enough."
+      hint="Stored and sent encrypted. A read-only token is enough."
       fault={required(password)}
       bind:value={password}
     />

@@ -33,7 +33,7 @@
   }
 
   function readersOf({ audience, readers }: SecretView): string {
-    if (audience === "operators") return "all operators and admins";
+    if (audience === "operators") return "all operator and admin computers";
     return joinList(readers.map((id) => cluster.nodeName(id))).join("") || "no computer";
   }
 
@@ -41,8 +41,8 @@
   const isLogin = (name: string) => name.startsWith("registry/LOGIN_");
 
   function effectOfRemoval(name: string, agents: readonly string[]): string {
-    if (isForNotifications(name)) return "Notifications that still use it fail.";
-    if (isLogin(name)) return "Private images of this registry get no more updates.";
+    if (isForNotifications(name)) return "Notifications that still use it will fail.";
+    if (isLogin(name)) return "Covey can no longer update private images from this registry.";
     if (agents.length === 0) return "No agent uses it.";
     return `${joinList(agents).join("")} cannot start again without it.`;
   }
@@ -59,7 +59,7 @@
   {/snippet}
   <p class="quiet">
     Passwords and tokens that programs get as environment variables, on the computers that you
-    choose. They are stored encrypted, and cannot be read back.
+    choose. Covey stores them encrypted, and doesn't show them here again.
   </p>
   {#if secrets.fault}<p class="bad" role="alert">{secrets.fault}</p>{/if}
   <ul>
@@ -82,7 +82,7 @@
                 {index > 0 ? ", " : ""}<a href={agentHref(agent)}>{agent}</a>
               {/each}
             {/if}
-            · set {ago(at, now())} · read by {readersOf(secret)}
+            · set {ago(at, now())} · available to {readersOf(secret)}
           </p>
           {#if exposed_to.length > 0}
             <p class="bad">
@@ -101,13 +101,15 @@
           >
             Change
           </Button>
-          <Confirm
-            action="Revert {name}"
-            sentence="If the secret was ever changed, it gets the value from before its last change. Agents get it at their next start."
-            reason={changeReason(secret)}
-            line={commandLineOf("secret.revert", name)}
-            onconfirm={() => secrets.revert(name)}>Revert</Confirm
-          >
+          {#if secret.can_revert}
+            <Confirm
+              action="Revert {name}"
+              sentence="Brings back the previous value. Agents get it the next time they start."
+              reason={changeReason(secret)}
+              line={commandLineOf("secret.revert", name)}
+              onconfirm={() => secrets.revert(name)}>Revert</Confirm
+            >
+          {/if}
           <Confirm
             action="Remove {name}"
             sentence="The value is deleted on all computers. {effectOfRemoval(name, agents)}"

@@ -97,7 +97,7 @@
           label="Name"
           hint={existing
             ? "This secret exists, and gets the new value."
-            : "Programs get the value as the environment variable of this name."}
+            : "Programs get the value as an environment variable with this name."}
           fault={tried ? nameFault : undefined}
           placeholder="API_TOKEN"
           code

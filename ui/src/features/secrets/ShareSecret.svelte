@@ -26,8 +26,8 @@
   <div>
     <AudienceField label="Who can read it" owner={secret.owner} bind:audience />
     <p class="quiet">
-      Agents and jobs with this secret start only on these computers. After you remove one, change
-      the value: the computer could have kept it.
+      Agents and jobs with this secret start only on these computers. If you remove a computer,
+      change the secret, because that computer could have kept a copy.
     </p>
     {#if error}<p role="alert">{error}</p>{/if}
   </div>

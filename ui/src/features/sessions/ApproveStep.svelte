@@ -49,7 +49,8 @@
       onchange={(chosen) => (invited = chosen)}
     />
     <p>
-      Put this line in your script. The step at its end runs only after an approval within an hour.
+      Put this line in your script. The command at the end runs only if someone approves within an
+      hour.
     </p>
     <div class="line">
       {#if missing === null}

@@ -58,7 +58,7 @@
     }}
   >
     {#if models?.length === 0}
-      <p>Your computers share no model yet. <a href={pageHref("models")}>Add a model</a></p>
+      <p>You haven't shared a model yet. <a href={pageHref("models")}>Add a model</a></p>
     {/if}
     <TextField
       label="Question"

@@ -15,7 +15,7 @@
 
 <Empty
   title="No sessions yet"
-  text="A session puts one question to people or models, and keeps who said what."
+  text="Ask several people or models the same question. Covey saves their answers as a session."
 >
   <ul>
     {#each USES as { id, label, text } (id)}

@@ -48,7 +48,7 @@
       />
       <NumberField
         label="Accuracy (%)"
-        hint="How right its response was."
+        hint="How correct its answer was."
         min={0}
         max={100}
         bind:value={accuracy}

@@ -16,7 +16,7 @@
   effects={[
     "The old token stops working at once. This panel and Covey's own window stay connected.",
     "Other browsers and programs with the old token lose access.",
-    "Jobs that a terminal of this computer waits for are cancelled. Agents keep running.",
+    "Jobs that a terminal on this computer is waiting for are cancelled. Agents keep running.",
   ]}
   onconfirm={replaceToken}>Replace token…</Danger
 >

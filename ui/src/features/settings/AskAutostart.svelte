@@ -10,7 +10,7 @@
 <section aria-labelledby={id}>
   <p>
     <strong {id}>Start Covey when you log in?</strong>
-    Otherwise this computer hosts agents only after you open Covey.
+    Otherwise this computer runs agents only after you open Covey.
   </p>
   <Button look="primary" onclick={() => onanswer(true)}>Start at login</Button>
   <Button onclick={() => onanswer(false)}>No</Button>

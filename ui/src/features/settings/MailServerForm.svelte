@@ -40,7 +40,7 @@
     <TextField label="Server" placeholder="smtp.example.org" bind:value={server.host} />
     <SelectField label="Encryption" options={SCHEMES} bind:value={server.scheme} />
     <TextField label="User name" bind:value={server.user} />
-    <Field label="Password" hint="Stored as a secret, which operators and admins can use.">
+    <Field label="Password" hint="Stored as a secret, which operator and admin computers can use.">
       {#snippet children({ id, describedby })}
         <input
           {id}

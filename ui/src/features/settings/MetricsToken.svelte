@@ -14,8 +14,8 @@
 
 <div>
   <p class="quiet">
-    Prometheus on this computer reads the metrics of the whole cluster with a token that can do
-    nothing else. Replacing the access token replaces this token too.
+    Give this token to Prometheus on this computer. It can only read your cluster's metrics.
+    Replacing the access token replaces this token too.
   </p>
   <Button onclick={toggle}>{result?.ok ? "Hide" : "Show"} address and token</Button>
   {#if result?.ok}

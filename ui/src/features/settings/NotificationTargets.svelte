@@ -18,7 +18,7 @@
       label: "Phone (ntfy)",
       field: "Topic",
       hint: "Install the free app ntfy, and subscribe to this topic there. Choose a name that is hard to guess, or enter the address of a topic on your own server. It is stored as a secret, and not shown again.",
-      fault: "Use letters, digits and hyphens, or a whole address.",
+      fault: "Use letters, digits and hyphens, or a full address.",
     },
     mail: {
       label: "Email",
@@ -106,7 +106,7 @@
     {:else}
       <li class="quiet">
         {settings.view
-          ? "No address yet. Add one to hear of problems while you are away."
+          ? "No address yet. Add one to be notified about problems while you are away."
           : (settings.fault ?? "Loading…")}
       </li>
     {/each}

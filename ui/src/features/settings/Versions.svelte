@@ -36,7 +36,7 @@
           {#if index > 0}
             <Confirm
               action="Roll back"
-              sentence="Restores all settings of version {version}. This can be reverted."
+              sentence="Restores all settings from version {version}. You can undo this."
               {reason}
               line={commandLineOf("setting.roll_back", version)}
               onconfirm={() => onrollback(version)}>Roll back…</Confirm

@@ -48,7 +48,7 @@
     <form id="add-stack" novalidate onsubmit={submit}>
       <TextField
         label="Name"
-        hint="Part of its address, and of the names of its containers."
+        hint="Covey uses this name in the stack's address and container names."
         fault={tried ? nameFault : undefined}
         maxlength={40}
         bind:value={() => typedName ?? name, (value) => (typedName = value)}

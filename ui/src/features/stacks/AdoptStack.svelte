@@ -32,7 +32,7 @@
       <PathField
         label="Compose file"
         kind="file"
-        hint="The file with which you start {stack.name}. Nothing changes before you have seen the plan."
+        hint="Choose the compose file that you use to start {stack.name}. Nothing changes before you have seen the plan."
         bind:value={path}
       />
     </form>

@@ -52,14 +52,14 @@
       <Button small onclick={() => (isPlanOpen = true)}>Use the file…</Button>
       <Confirm
         action="Overwrite"
-        sentence="Overwrites {files} with the text that runs. Lines that are only in the file are lost."
+        sentence="Overwrites {files} with the version that Covey is running. Lines that are only in the file are lost."
         line="covey stack save {name}"
         onconfirm={save}>Save to the file…</Confirm
       >
     </div>
   </Section>
 {:else if result?.ok === false}
-  <p class="quiet">The stack was not compared with its file. {result.text}</p>
+  <p class="quiet">Covey could not compare the stack with its file. {result.text}</p>
 {/if}
 {#if isPlanOpen}
   <Plan

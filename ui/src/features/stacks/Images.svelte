@@ -110,7 +110,7 @@
             action="Undo this update"
             sentence={undoSentence(name, undo, unprotected, now())}
             {reason}
-            line={commandLineOf("agent.undo", name)}
+            line="covey rollback {name} {undo.version}{undo.with_data ? ' --with-data' : ''}"
             onconfirm={() => follow("Undoing the update…", undoUpdate(name, undo))}
             >Undo this update…</Confirm
           >
@@ -125,7 +125,7 @@
                 now(),
               )} Your data stays as it is, but old software can't always read newer data."
               {reason}
-              line="covey agent rollback {name} {undo.version}"
+              line="covey rollback {name} {undo.version}"
               onconfirm={() => follow("Undoing the update…", undoUpdate(name, imagesOnly))}
               >Undo images only…</Confirm
             >

@@ -53,7 +53,9 @@
 
 {#if result && !result.ok}
   <Section title="Mounts" card
-    ><p class="quiet">Their protection is unknown. {result.text}</p></Section
+    ><p class="quiet">
+      Covey could not check how these folders are protected. {result.text}
+    </p></Section
   >
 {:else if result && result.value.length > 0}
   <Section title="Mounts" card>

@@ -56,7 +56,7 @@
         {#if preview.diffs.length > 0}
           <CheckField
             label="Write these changes to your files"
-            hint="The stack last ran with them. Without them, Compose may run old software on newer data. Each old file is kept as NAME.before-release-TIME, with any passwords in it."
+            hint="The stack last ran with these changes. Without them, Compose may run old software on newer data. Each old file is kept as NAME.before-release-TIME, with any passwords in it."
             bind:checked={writesFiles}
           />
           <Diff files={preview.diffs} />

@@ -15,8 +15,11 @@ export const IMAGE_STATES = {
 } as const satisfies Record<ImageState, { tone: Tone; label: string }>;
 
 export const UPDATE_MODES = {
-  off: { label: "Don't look for them", hint: "Covey asks no registry unless you do." },
-  notify: { label: "Tell me", hint: "Covey looks once a day, and downloads nothing." },
+  off: { label: "Don't look for them", hint: "Covey checks for new images only when you ask." },
+  notify: {
+    label: "Tell me",
+    hint: "Covey checks for new images once a day, but doesn't download them.",
+  },
   automatic: { label: "Install at night" },
 } as const satisfies Record<UpdateMode, { label: string; hint?: string }>;
 
@@ -37,7 +40,7 @@ export function undoSentence(
 ): string {
   const data = undo.with_data
     ? ` and to its data from ${snapshotTime(undo.at, now)}. Everything that it saved since then ` +
-      "is set aside, and stays on the tab Data"
+      "is set aside, and stays on the Data tab"
     : "";
   const edits = undo.undoes_edits ? " Your other changes to its settings are undone too." : "";
   return `${name} returns to the old images${data}.${edits}${notRestored(places)}`;

@@ -30,7 +30,7 @@ steps:
   <PathField
     label="Workflow file"
     kind="file"
-    hint="A YAML file that names the steps and their order."
+    hint="A YAML file that lists the steps and their order."
     bind:value={path}
   />
   <details>

@@ -17,23 +17,42 @@ import { coarseSpan, span } from "./time";
 
 export type Tone = "ok" | "active" | "warn" | "bad" | "moving" | "idle";
 
+/** Memory limit above the memory of any machine. */
+export const UNLIMITED_MIB = 1_048_576;
+
 /** Status shown for an agent: the health that the node computed, refined by the phase. */
 export type AgentStatus = AgentPhase | "stopped" | "unplaced" | "unhealthy";
 
-export function statusOf(agent: Pick<AgentView, "health" | "phase" | "should_run">): AgentStatus {
+type StatusFields = Pick<AgentView, "health" | "phase" | "should_run"> &
+  Partial<Pick<AgentView, "last_exit">>;
+
+export function statusOf(agent: StatusFields): AgentStatus {
+  if (hasEndedWithError(agent)) return "failed";
   if (agent.health === "unhealthy") return agent.phase === "failed" ? "failed" : "unhealthy";
   if (agent.health === "waiting") return "unplaced";
   if (agent.phase !== null && (agent.should_run || agent.phase === "stopping")) return agent.phase;
   return agent.should_run ? "unplaced" : "stopped";
 }
 
+/** An agent that is never restarted has the phase `finished` after an error, too. */
+function hasEndedWithError({ phase, last_exit: exit }: StatusFields): boolean {
+  if (phase !== "finished" || !exit) return false;
+  return exit.reason.kind === "exited" ? exit.reason.code !== 0 : exit.reason.kind !== "stopped";
+}
+
+/** Returns `true` for an agent that has ended and is no longer meant to run. */
+export function canResume(agent: StatusFields): boolean {
+  return hasEndedWithError(agent) ? !agent.should_run : statusOf(agent) === "stopped";
+}
+
 /** Returns `true` for an agent that does not run until the user starts it again. */
-export function isIdle(agent: Pick<AgentView, "health" | "phase" | "should_run">): boolean {
+export function isIdle(agent: StatusFields): boolean {
   return ["stopped", "finished", "failed"].includes(statusOf(agent));
 }
 
 /** Returns `true` if a stop has an effect. Covey may keep restarting a failed agent. */
-export function canStop(agent: Pick<AgentView, "health" | "phase" | "should_run">): boolean {
+export function canStop(agent: StatusFields): boolean {
+  if (hasEndedWithError(agent)) return false;
   return !isIdle(agent) || statusOf(agent) === "failed";
 }
 
@@ -81,7 +100,7 @@ const DAY_MS = 86_400_000;
 
 /** Returns the one figure that the owner of an agent cares for, or else its uptime or status. */
 export function keyFigure(
-  agent: Pick<AgentView, "kind" | "traffic" | "health" | "phase" | "should_run" | "since">,
+  agent: StatusFields & Pick<AgentView, "kind" | "traffic" | "since">,
   now: number,
 ): string {
   const status = statusOf(agent);
@@ -198,7 +217,7 @@ export function lanAddressOf({
 
 /** Describes the effect of preferring the computer `node`; null: no preference. */
 export function pinSentence(node: string | null, strategy?: PlacementStrategy): string {
-  if (node === null) return "Covey picks a computer, and another if that one is lost.";
+  if (node === null) return "Covey picks a computer, and moves the agent if that computer is lost.";
   const preferenceText = `Runs on ${node} while ${node} is online`;
   if (strategy === undefined) return `${preferenceText}.`;
   return strategy === "pinned"

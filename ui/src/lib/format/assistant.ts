@@ -21,7 +21,7 @@ export const ACCESS_OPTIONS = {
   none: { label: "No access", hint: "The assistant gets only the tools that you choose here." },
   read: {
     label: "Read",
-    hint: "The assistant lists all agents, and reads logs, activity and the output of jobs.",
+    hint: "The assistant lists all agents, and reads logs, activity and job output.",
   },
   change: {
     label: "Read and change",
@@ -36,13 +36,14 @@ export const ADVISERS = {
   },
   models: {
     label: "Ask the other models",
-    hint: "The models of your computers give a second opinion. No hosted API is asked.",
+    hint: "Your own models give a second opinion. Nothing is sent to a hosted API.",
   },
 } as const satisfies Record<McpAdviser, unknown>;
 
 export const APPROVAL_HINT =
-  "Each call of these waits until a person allows it, on any computer or paired device. A star alone means all tools.";
-export const KEY_HEADER_HINT = "Only if the provider names a header, such as X-API-Key.";
+  "Each call to these tools waits until you allow it, on any computer or paired device. Enter * for all tools.";
+export const KEY_HEADER_HINT =
+  "Only if the provider asks for a specific header, such as X-API-Key.";
 
 /** Returns the address for assistants that connect by HTTP. */
 export const mcpUrl = (): string => modelsUrl().replace(/v1$/u, "mcp");

@@ -1,6 +1,6 @@
 // Changed fields of a specification, in the words of the form.
 
-import { POLICIES } from "./agent";
+import { POLICIES, UNLIMITED_MIB } from "./agent";
 
 /** Changed value at a path such as `limits.memory_mib`. */
 export type Change = { path: string; from: string; to: string };
@@ -40,6 +40,11 @@ export function describeChange({ path, from, to }: Change): Change {
   const label = match ? path.replace(match.pattern, match.label) : (LABELS.get(path) ?? path);
 
   const isPolicy = /^(restart\.policy|runtime\.services\.[^.]+\.restart)$/u.test(path);
-  const word = (value: string) => (isPolicy ? (POLICY_WORDS.get(value) ?? value) : value);
+  const word = (value: string) => {
+    if (value === "–") return "not set";
+    if (path === "limits.memory_mib" && value === String(UNLIMITED_MIB)) return "no limit";
+    return isPolicy ? (POLICY_WORDS.get(value) ?? value) : value;
+  };
+
   return { path: label, from: word(from), to: word(to) };
 }

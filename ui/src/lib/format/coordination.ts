@@ -62,7 +62,7 @@ export const LOCK_TEXTS = {
     token: "Token",
     action: "Revoke",
     none: "No locks held. A lock has one holder at a time:",
-    hint: "covey lock acquire NAME",
+    hint: "covey coordination lock acquire NAME",
   },
   election: {
     title: "Election",
@@ -70,7 +70,7 @@ export const LOCK_TEXTS = {
     token: "Term",
     action: "Depose",
     none: "No elected leaders. An election has one leader at a time:",
-    hint: "covey election campaign NAME",
+    hint: "covey coordination election campaign NAME",
   },
   semaphore: {
     title: "Semaphore",
@@ -78,7 +78,7 @@ export const LOCK_TEXTS = {
     token: "Token",
     action: "Revoke",
     none: "No permits held. A semaphore limits the number of holders:",
-    hint: "covey semaphore acquire NAME PERMITS",
+    hint: "covey coordination semaphore acquire NAME PERMITS",
   },
 } as const satisfies Record<RevocableLockKind, Record<string, string>>;
 

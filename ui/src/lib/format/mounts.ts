@@ -9,7 +9,7 @@ export const MOUNT_CLASSES = {
     hint: "No snapshots. The stack can fail over to a computer with the same share. If the network splits, both may write there.",
   },
   stays_here: { label: "Stays here", hint: "No snapshots, and the stack can't fail over." },
-  system: { label: "System", hint: "Each computer uses its own." },
+  system: { label: "System", hint: "Each computer uses its own version of this path." },
 } as const satisfies Record<MountClass, { label: string; hint: string }>;
 
 /** Returns the mounts with those of the system last, since they hold none of the user's files. */

@@ -46,12 +46,12 @@ export const DISK_STATES = {
   failing: {
     label: "Disk error",
     tone: "bad",
-    now: "Open the panel on that computer for the cause.",
+    now: "Open Covey on that computer to see what went wrong.",
   },
   damaged: {
     label: "Damaged",
     tone: "bad",
-    now: "Open the panel on that computer for the cause and the remedy.",
+    now: "Open Covey on that computer to see what went wrong and how to fix it.",
   },
 } as const satisfies Record<DiskState, { label: string; tone: Tone; now: string }>;
 
@@ -159,7 +159,7 @@ export function describeBehind(
 }
 
 export const ROLES = {
-  admin: { label: "Admin", can: "Full access, including members." },
+  admin: { label: "Admin", can: "Full access, including adding and removing computers." },
   operator: { label: "Operator", can: "Starts, stops, moves and hosts agents." },
   worker: { label: "Worker", can: "Hosts and calls agents." },
   observer: { label: "Observer", can: "Read-only access." },
@@ -181,11 +181,12 @@ export const REFUSALS = {
   refused: "Your request was declined.",
   expired: "No response within two minutes. Try again when someone is at that computer.",
   bad_reveal: "Pairing failed a security check. Do not pair over this network.",
-  bad_proof: "Invalid invite or join key: it was used, revoked, or has expired.",
+  bad_proof: "Invalid invite or join key: it was used, revoked, or has expired. Create a new one.",
   bad_certificate: "Invalid membership certificate. Try again.",
   revoked: "This computer was removed from that cluster.",
   busy: "Too many open requests there. Try again in a minute.",
-  cannot_admit: "That computer cannot admit members. Ask one with the role Admin.",
+  cannot_admit:
+    "That computer can't add others to the cluster. Ask a computer with the Admin role.",
   no_request: "The request has expired. Try again.",
   member: "This computer is in a cluster with others. Leave it first.",
   cluster_changed: "That computer is not in the cluster that you chose. Try again.",

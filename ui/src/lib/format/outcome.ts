@@ -79,7 +79,7 @@ function judgeStop({ name, before, now }: Observation): Verdict | undefined {
 
   if (before.some(({ health }) => health === "waiting")) {
     return succeeded(
-      `${name} is set to stop. A computer that is out of reach follows on its return.`,
+      `${name} is set to stop. A computer that is offline stops it when it reconnects.`,
     );
   }
   return succeeded(`Stopped ${name}`);

@@ -65,7 +65,8 @@ const PURPOSES: Record<string, string> = {
   allocation: "Agents say how much they need of something scarce, and each gets a fair share.",
   review: "One participant writes a text, and improves it until the others accept it.",
   panel: "Participants answer a question on their own, and then score the answers of the others.",
-  majority: "Participants give a short answer on their own, and the answer of more than half wins.",
+  majority:
+    "Each participant gives a short answer independently. An answer wins if more than half agree.",
 };
 
 export const describeProtocol = (protocol: string, doc: string): string =>

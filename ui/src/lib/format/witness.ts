@@ -5,11 +5,13 @@ import type { Witness } from "$lib/ipc/bindings";
 export const WITNESSES = {
   router: {
     label: "Router",
-    meaning: "Takes over from a silent computer while the router replies.",
+    meaning:
+      "Takes over when the other computer stops responding, as long as the router still replies.",
   },
   link: {
     label: "Network link",
-    meaning: "No router replies. Takes over from a silent computer while its own link is up.",
+    meaning:
+      "No router replies. Takes over when the other computer stops responding, as long as its own network connection is up.",
   },
   none: {
     label: "None",

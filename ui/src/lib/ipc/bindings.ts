@@ -8898,7 +8898,11 @@ exposed_to: Array<string>,
 /**
  * Agents whose specifications use the secret.
  */
-agents: Array<string>, };
+agents: Array<string>, 
+/**
+ * `true` if the secret has a previous value that this computer can read.
+ */
+can_revert?: boolean, };
 
 /**
  * Restarts a stack with the files that were edited in its original folders.

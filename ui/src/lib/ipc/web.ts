@@ -214,7 +214,10 @@ export function webBackend(initialToken: string, deviceCheck?: () => Promise<Res
         text = await response.text();
       } catch (error) {
         if (error instanceof DOMException && error.name === "TimeoutError") {
-          throw new CommandFault("no_answer", "The request timed out. Its outcome is unknown.");
+          throw new CommandFault(
+            "no_answer",
+            "The request timed out. Check whether it worked before you try again.",
+          );
         }
         throw new CommandFault("unreachable", "No response from Covey. Retrying…");
       }

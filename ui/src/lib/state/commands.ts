@@ -40,7 +40,8 @@ export type Result<T> = { ok: true; value: T } | { ok: false; fault: CommandFaul
 
 const UNANSWERED = "Could not be loaded: Covey did not answer in time.";
 export const CANCELLED = "Nothing was changed.";
-const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
+const OBSERVING =
+  "Nothing was changed: this panel only observes. You can turn that off in the top bar.";
 
 /** Commands whose reply may take minutes. */
 const SLOW_COMMANDS: readonly CommandName[] = ["agent.rollback", "data.restore", "data.send"];

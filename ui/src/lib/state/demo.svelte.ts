@@ -31,7 +31,7 @@ export const offersDemo = (): boolean => !insideDemo() && !isOnOtherDevice();
 
 /** Returns the reason why the demo cannot be started now, or null. */
 export function demoReason(): string | null {
-  if (!offersDemo()) return "Only in Covey's own window or panel on a computer.";
+  if (!offersDemo()) return "You can only do this on a computer that runs Covey.";
   return isStarting ? STARTING : null;
 }
 

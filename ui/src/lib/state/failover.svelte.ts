@@ -62,7 +62,7 @@ export async function testFailover(agent: string, to: string): Promise<void> {
     // Restore the original preferred node, which the test moves have overwritten.
     await move(agent, pin);
     if (!hasArrived)
-      notify("bad", `${agent} did not run on ${targetName}. Its activity has the reason.`);
+      notify("bad", `${agent} did not run on ${targetName}. See its Activity tab for the reason.`);
     else if (isBack) notify("ok", `${agent} ran on ${targetName}, and is back on ${homeName}`);
     else notify("bad", `${agent} ran on ${targetName}, but did not return to ${homeName}`);
   }

@@ -21,7 +21,7 @@ export type ImportFile = {
 const MAX_TEXT_SIZE = 262_144;
 
 export const UNREADABLE_DROP =
-  "A browser does not pass on folders. Choose the folder with the button instead.";
+  "You can't drop a folder in a browser. Choose the folder with the button instead.";
 
 export const identifyFile = (file: ImportFile) => tryCommand("import.identify", file);
 export const planImport = (args: Args<"import.plan">) => tryCommand("import.plan", args);

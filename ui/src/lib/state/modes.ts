@@ -33,12 +33,12 @@ export function modes(): Mode[] {
     },
     cluster.status?.away && {
       label: "Away from home",
-      hint: "Agents of others do not run here, and none is open to this network. Click for details.",
+      hint: "Other computers' agents don't run here, and no agent is open to this network. Click for details.",
       end: () => go({ page: "computers", query: { view: "membership", do: "portable" } }),
     },
     appearance().observing && {
       label: "Observe only",
-      hint: "This panel changes nothing. Click to end.",
+      hint: "This panel is read-only. Click to allow changes again.",
       end: () => setAppearance({ observing: false }),
     },
   ];

@@ -32,12 +32,12 @@ class Limits {
 }
 
 export async function dismissProblem(key: RestoreProblem, always: boolean): Promise<void> {
-  const done = always ? "Dismissed, also if it comes back" : "Problem dismissed";
+  const done = always ? "Dismissed, even if it comes back" : "Problem dismissed";
   await runCommand(done, "problem.dismiss", { ...key, always }, () => restoreProblem(key));
 }
 
 export async function restoreProblem(key: RestoreProblem): Promise<void> {
-  await runCommand("The problem counts again", "problem.restore", key);
+  await runCommand("The problem is no longer dismissed", "problem.restore", key);
 }
 
 /** Maps the current rules to the new rules. */

@@ -53,7 +53,7 @@ export async function setPriority(
   for (const { key, title, value } of list.value.settings) {
     const entry = OVERRIDING_KEYS[priority].includes(key) ? sharedEntry(value, server) : undefined;
     if (entry !== undefined)
-      return `Nothing was changed: “${entry}” in the setting “${title}” includes ${server}. Edit that entry on the page Settings.`;
+      return `Nothing was changed: “${entry}” in the setting “${title}” includes ${server}. Edit that entry in Settings.`;
   }
   const listIf = (listed: ServerPriority) => (current: string) =>
     [

@@ -3,7 +3,7 @@
 
 import { hex, utf8Bytes } from "$lib/ipc/bytes";
 
-/** Computes the commitment to a bid, as specified in `docs/market.md`. */
+/** Computes the commitment to a bid, as specified in `docs/reference/auctions.md`. */
 export async function commitment(
   auction: number,
   account: string,
