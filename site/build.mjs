@@ -1,7 +1,13 @@
 // Builds the site: gathers the pages that the indexes list, adds the references, and runs mdBook.
 
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join } from "node:path/posix";
 
 import { commandPages, covey } from "./command-line.mjs";
@@ -19,10 +25,10 @@ const CODE_OR_LINK = /^```[^]*?^```|`[^`\n]*`|(?<=\]\()(?!\w+:)([^)#\s]+)/gm;
 const api = await describeApi(JSON.parse(covey("version", "--json")).version);
 /** Generated pages, by the page that introduces them. */
 const references = {
-  "docs/command-line.md": { pages: commandPages() },
-  "docs/http-api.md": {
+  "docs/reference/command-line.md": { pages: commandPages() },
+  "docs/reference/http-api.md": {
     pages: apiPages(api),
-    note: "Download: [openapi.json](../openapi.json)",
+    note: "Download: [openapi.json](../../openapi.json)",
   },
 };
 
@@ -80,7 +86,7 @@ function addChildren(path) {
 
 /** Adds a page with the files to which it links, and returns the link to it. */
 function addPage(path, title = /^# (.+)/.exec(read(path))[1]) {
-  const text = read(path).replace(CODE_OR_LINK, (code, link) => {
+  const text = withoutFolderLinks(path).replace(CODE_OR_LINK, (code, link) => {
     if (!link) return code;
     const target = join(dirname(path), link);
     if (!link.endsWith(".md")) copy(target, join("src", nameInBook(target)));
@@ -88,6 +94,13 @@ function addPage(path, title = /^# (.+)/.exec(read(path))[1]) {
   });
   write(join("src", nameInBook(path)), paragraphs(text, listReference(path)));
   return `[${title}](${nameInBook(path)})`;
+}
+
+/** Reads a page, and turns its links to folders into text, because the site has no folder views. */
+function withoutFolderLinks(path) {
+  return read(path).replace(/\[([^[\]]+)\]\(([\w./-]+)\)/g, (link, text, to) =>
+    existsSync(`${join(ROOT, dirname(path), to)}/.`) ? text : link,
+  );
 }
 
 function listReference(path) {

@@ -7,11 +7,13 @@ import { COVEY } from "./places.mjs";
 
 /** Runs `covey` without the variables of the builder, whose values the help would show. */
 export function covey(...args) {
-  return execFileSync(COVEY, args, { encoding: "utf8", env: {} });
+  // A wide screen keeps each description on one line.
+  const env = { COLUMNS: "10000" };
+  return execFileSync(COVEY, args, { encoding: "utf8", env });
 }
 
 export function commandPages() {
-  const help = covey("--help");
+  const help = covey("help", "--all");
   const globalOptions = parse(help).sections.flatMap(({ body }) =>
     optionsOf(body),
   );
@@ -83,9 +85,7 @@ function optionsOf(body) {
 }
 
 function commandsOf(text) {
-  return (text.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? []).filter(
-    (name) => name !== "help",
-  );
+  return text.match(/(?<=^ {2})[a-z][\w-]*/gm) ?? [];
 }
 
 function block(text) {

@@ -96,7 +96,9 @@ test("the program of the guide starts an agent through a generated client", asyn
   t.after(() => cluster.end());
   const node = await cluster.start("studio");
   const { url, token } = JSON.parse(read(node.folder, "control.json"));
-  const [, example] = /```ts\n([^]*?)```/.exec(read(ROOT, "docs/http-api.md"));
+  const [, example] = /```ts\n([^]*?)```/.exec(
+    read(ROOT, "docs/how-to/use-http-api.md"),
+  );
   const source = `const { url, token } = ${JSON.stringify({ url, token })};\n${example}`;
 
   const { api: client } = await import(
@@ -119,7 +121,7 @@ test("the program of the guide starts an agent through a generated client", asyn
 test("the reference has every command and option of the manual", (t) => {
   const folder = temporaryFolder(t);
   covey("manual", folder);
-  const pages = join(BOOK, "src/docs/command-line");
+  const pages = join(BOOK, "src/docs/reference/command-line");
   const sections = readdirSync(pages).flatMap((name) =>
     read(pages, name).split(/^#+ (?=covey)/m),
   );
@@ -155,7 +157,9 @@ test("the search leads to the tutorial on backups", async (t) => {
     .first()
     .click();
 
-  await page.getByRole("heading", { name: "A backup", exact: true }).waitFor();
+  await page
+    .getByRole("heading", { name: "Set up a nightly backup", exact: true })
+    .waitFor();
 });
 
 test("links to a missing file or anchor are found", (t) => {

@@ -1,4 +1,4 @@
-//! The leading examples of the guides on sessions and on questions, taken from their text.
+//! The leading examples of the guides on approvals and on asking models, taken from their text.
 
 use std::{fs, path::Path, thread};
 
@@ -6,7 +6,7 @@ use covey_cluster::{Cluster, Node, TestAgent, await_some};
 
 use crate::opinions::SERVER;
 
-/// Stands in for Git, and for the script that the guide on questions guards.
+/// Stands in for Git, and for the script that the guide on approvals guards.
 const PRELUDE: &str = r#"
 exec 2>&1
 git() { if [ "$1" = diff ]; then echo '+ rm -rf ~'; else echo 'the step ran'; fi; }
@@ -22,8 +22,8 @@ fn step_of_a_script_runs_only_if_a_person_approves() {
     first.start_agent(TestAgent::program("server", &server).serve_models().on(first));
     cluster.nodes.iter().for_each(|node| node.await_models(2));
 
-    let guard = example("sessions.md", "");
-    let question = example("people.md", "");
+    let guard = example("ask-for-approval.md", "git diff");
+    let question = example("ask-for-approval.md", "");
     // Each question to a person gets the next number.
     let mut number = 0;
     for (line, approving_models) in [(&guard, 2), (&question, 0)] {
@@ -39,7 +39,7 @@ fn step_of_a_script_runs_only_if_a_person_approves() {
         }
     }
 
-    let output = run(first, &example("sessions.md", "covey ask"));
+    let output = run(first, &example("ask-models.md", "covey ask"));
     assert!(output.ends_with("\nParis\nexit 0\n"), "{output}");
 
     let output = run(first, &guard.replace(" && ", " --answer 2s && "));
@@ -65,7 +65,7 @@ fn answer_outlasts_the_leader(cluster: &Cluster, question: u64) {
 
 /// Returns the first command line of a guide that begins with `start`.
 fn example(page: &str, start: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs").join(page);
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/how-to").join(page);
     let text = fs::read_to_string(path).unwrap();
     let mut lines = text.lines().filter_map(|line| line.strip_prefix("$ "));
     lines.find(|line| line.starts_with(start)).unwrap().to_owned()

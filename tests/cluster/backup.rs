@@ -11,7 +11,11 @@ use covey_cluster::{
     await_ok, await_state, from_json, named, pair,
 };
 
-const GUIDE: &str = include_str!("../../docs/data.md");
+const GUIDE: &str = concat!(
+    include_str!("../../docs/how-to/keep-program-data.md"),
+    include_str!("../../docs/how-to/restore-files.md"),
+    include_str!("../../docs/how-to/back-up.md"),
+);
 
 #[test]
 fn guide_restores_a_file_the_next_day_and_a_cluster_from_an_export() {

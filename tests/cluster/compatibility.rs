@@ -49,12 +49,12 @@ const FILL_COMMANDS: [&str; 14] = [
     "session start vote --about deploy --with jury -o options=now,later --wait 30s",
     "setting set alerts.cpu=95",
     "name namespace set lab consensus",
-    "variable set mode night",
-    "variable set mood calm --scope global",
-    "variable set spot here --scope local",
-    "counter add taps 4 --scope global",
-    "decision propose colour blue",
-    "lock acquire ledger --session kept --lease 12h",
+    "coordination variable set mode night",
+    "coordination variable set mood calm --scope global",
+    "coordination variable set spot here --scope local",
+    "coordination counter add taps 4 --scope global",
+    "coordination decision propose colour blue",
+    "coordination lock acquire ledger --session kept --lease 12h",
     r#"event append shop.order.paid {"total":12} --correlation order-7"#,
     "ledger issue owner/BEN 50",
 ];
@@ -90,7 +90,7 @@ pub(crate) fn create_filled_node() -> Option<Node> {
         run(&ben, &line.replace("BEN", &ben.id().to_string()));
     }
     run_script(&ben, include_str!("agents/fill-folder.sh"));
-    run(&ada, "counter add taps 5 --scope global");
+    run(&ada, "coordination counter add taps 5 --scope global");
     await_eq("the node has both increments", || ben.request(&get_counter("taps")).found.value, "9");
     run(&ben, &format!("ledger hold owner/{} 10 --for 30d", ada.id()));
     run(&ada, "auction create english chair --for 30d");
@@ -119,11 +119,11 @@ pub(crate) fn check(node: &Node) {
         ("session list", "/0/state", json!("settled")),
         ("setting get alerts.cpu", "/value", json!("95")),
         ("name namespace list", "/1/backend", json!("consensus")),
-        ("variable get mode", "/found/value", json!("night")),
-        ("variable get mood", "/found/value", json!("calm")),
-        ("variable get spot", "/found/value", json!("here")),
-        ("counter get taps", "/found/value", json!("9")),
-        ("decision get colour", "/found/value", json!("blue")),
+        ("coordination variable get mode", "/found/value", json!("night")),
+        ("coordination variable get mood", "/found/value", json!("calm")),
+        ("coordination variable get spot", "/found/value", json!("here")),
+        ("coordination counter get taps", "/found/value", json!("9")),
+        ("coordination decision get colour", "/found/value", json!("blue")),
         ("coordination", "/locks/0/leases/0/holder/session", json!("kept")),
         ("event query --kind shop.order.paid", "/events/0/payload/correlation", json!("order-7")),
         ("event query --kind member_admitted", "/events/0/payload/role", json!("operator")),

@@ -116,7 +116,7 @@ fn two_nodes_recover_from_the_loss_of_the_voter() {
 fn lock_passes_on_when_its_holder_is_killed() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
     cluster.nodes[1].await_leader();
-    let acquire = ["lock", "acquire", "door", "--lease", "15s"];
+    let acquire = ["coordination", "lock", "acquire", "door", "--lease", "15s"];
     let first_token = cluster.nodes[1].cli_as::<LeaseHeld>(&acquire).token;
     for node in &cluster.nodes {
         let second_acquire = node.cli(&acquire);
@@ -126,8 +126,13 @@ fn lock_passes_on_when_its_holder_is_killed() {
             "another shell, also of this machine: {second_acquire:#?}"
         );
     }
-    let foreign_release =
-        cluster.nodes[0].cli(&["lock", "release", "door", &first_token.to_string()]);
+    let foreign_release = cluster.nodes[0].cli(&[
+        "coordination",
+        "lock",
+        "release",
+        "door",
+        &first_token.to_string(),
+    ]);
     assert_eq!(
         foreign_release.code,
         Some(1),
@@ -135,14 +140,21 @@ fn lock_passes_on_when_its_holder_is_killed() {
     );
 
     cluster.nodes[1].kill();
-    let waiting_acquire = ["lock", "acquire", "door", "--lease", "2m", "--wait", "2m"];
+    let waiting_acquire =
+        ["coordination", "lock", "acquire", "door", "--lease", "2m", "--wait", "2m"];
     let second_token = cluster.nodes[0].cli_as::<LeaseHeld>(&waiting_acquire).token;
 
     assert!(second_token > first_token, "{second_token} after {first_token}");
     let stale_renewal = RenewLease { lock: LockKey::lock(named("door")), token: first_token };
     let error = cluster.nodes[0].try_request(&stale_renewal).unwrap_err();
     assert!(matches!(error.code, Some(ErrorCode::CoordinationRejected { .. })), "{error}");
-    cluster.nodes[0].cli_ok(&["lock", "release", "door", &second_token.to_string()]);
+    cluster.nodes[0].cli_ok(&[
+        "coordination",
+        "lock",
+        "release",
+        "door",
+        &second_token.to_string(),
+    ]);
     let locks = || cluster.nodes[0].cli_as::<CoordinationView>(&["coordination"]).locks;
     await_eq("the lock is free", locks, []);
 }

@@ -97,7 +97,8 @@ fn queue_of_a_hundred_advances_though_holders_die() {
 fn acquire_and_exit(node: &Node, number: usize) -> u64 {
     let session = format!("mortal-{number}");
     let wait = ["--lease", "1s", "--wait", "4m", "--session", &session];
-    node.cli_as::<LeaseHeld>(&[&["lock", "acquire", "door"][..], &wait].concat()).token
+    node.cli_as::<LeaseHeld>(&[&["coordination", "lock", "acquire", "door"][..], &wait].concat())
+        .token
 }
 
 fn acquire(node: &Node, session: &str) -> Result<u64, ErrorResponse> {

@@ -11,7 +11,7 @@ use covey_cluster::{
 #[test]
 fn minority_keeps_counting_and_all_nodes_converge() {
     let Some(mut cluster) = Cluster::new(3, 0) else { return };
-    let register_command = "variable register note [] --scope global --strategy union";
+    let register_command = "coordination variable register note [] --scope global --strategy union";
     cluster.nodes[0].cli_ok(&register_command.split(' ').collect::<Vec<_>>());
     await_note(&cluster, "[]");
     // Only the first node votes so far, so the test cuts off another one.
@@ -21,13 +21,13 @@ fn minority_keeps_counting_and_all_nodes_converge() {
 
     for node in &cluster.nodes {
         for _ in 0..5 {
-            node.cli_ok(&["counter", "add", "visits", "2", "--scope", "global"]);
+            node.cli_ok(&["coordination", "counter", "add", "visits", "2", "--scope", "global"]);
         }
     }
     let error = cluster.nodes[2].try_request(&add_by_consensus("kept")).unwrap_err();
     assert!(error.is_no_quorum() || error.code == Some(ErrorCode::NoLeader), "{error}");
-    cluster.nodes[0].cli_ok(&["variable", "set", "note", r#"["left"]"#]);
-    cluster.nodes[2].cli_ok(&["variable", "set", "note", r#"["right"]"#]);
+    cluster.nodes[0].cli_ok(&["coordination", "variable", "set", "note", r#"["left"]"#]);
+    cluster.nodes[2].cli_ok(&["coordination", "variable", "set", "note", r#"["right"]"#]);
     cluster.nodes[2].kill();
     cluster.nodes[2].start();
     cluster.lan.heal();
@@ -45,7 +45,7 @@ fn minority_keeps_counting_and_all_nodes_converge() {
 #[test]
 fn local_variable_survives_a_restart_and_is_not_replicated() {
     let Some(mut cluster) = Cluster::new(2, 0) else { return };
-    let set_command = "variable set scratch mine --scope local";
+    let set_command = "coordination variable set scratch mine --scope local";
     cluster.nodes[0].cli_ok(&set_command.split(' ').collect::<Vec<_>>());
 
     cluster.nodes[0].kill();

@@ -1,4 +1,4 @@
-//! Command lines of `docs/dependencies.md`: programs whose libraries `uv` and `npx` fetch, and a
+//! Command lines of the how-to guides: programs whose libraries `uv` and `npx` fetch, and a
 //! Dask cluster.
 //!
 //! The nodes have no internet, so the tests install the packages and fill the caches first.
@@ -14,6 +14,9 @@ use covey_cluster::{Cluster, Node};
 use tempfile::TempDir;
 
 use crate::servers::command_lines;
+
+const SERVICES_GUIDE: &str = include_str!("../../docs/how-to/python-and-node.md");
+const DASK_GUIDE: &str = include_str!("../../docs/how-to/run-dask.md");
 
 /// Script that writes the code of the two services, and fills the caches.
 const SERVICES: &str = r#"
@@ -52,7 +55,7 @@ fn services_of_uv_and_npx_start_and_move_with_their_folders() {
     let npx = format!("-- env npm_config_offline=true npm_config_cache={path}/npm-cache npx ");
     let first = &cluster.nodes[0];
 
-    for line in command_lines(&guide()).iter().filter(|line| !line.contains("-- dask ")) {
+    for line in command_lines(SERVICES_GUIDE) {
         run(first, folder.path(), &line.replace("-- uv ", &uv).replace("-- npx ", &npx));
     }
 
@@ -72,18 +75,17 @@ fn dask_finishes_a_computation_while_the_computer_of_a_worker_is_lost() {
     let dask = format!("-- {}/dask ", tools.display());
     let replacements = [
         ("-- dask ", dask.as_str()),
-        ("--on desk", "--on a"),
+        ("--on kitchen", "--on a"),
         ("--on mini", "--on b"),
         ("--on attic", "--on c"),
     ];
-    let guide = guide();
     let first = &cluster.nodes[0];
-    for line in command_lines(&guide).into_iter().filter(|line| line.contains("-- dask ")) {
+    for line in command_lines(DASK_GUIDE) {
         let line =
             replacements.iter().fold(line.to_owned(), |line, (from, to)| line.replace(from, to));
         run(first, folder.path(), &line);
     }
-    let (_, rest) = guide.split_once("```python\n").unwrap();
+    let (_, rest) = DASK_GUIDE.split_once("```python\n").unwrap();
     // Each worker finishes one part, and then waits for a file. The computation thus cannot end
     // before the loss.
     let gate = folder.path().join("lost");
@@ -107,11 +109,6 @@ fn dask_finishes_a_computation_while_the_computer_of_a_worker_is_lost() {
     assert!(client.wait().unwrap().success(), "{first_line:?} to {last_line:?}");
     assert_eq!(first_line.as_deref(), Some("1 of 50 parts"));
     assert_eq!(last_line.as_deref(), Some("78498 primes"));
-}
-
-fn guide() -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/dependencies.md");
-    fs::read_to_string(path).unwrap()
 }
 
 /// Returns a new folder in which `script` has run.

@@ -5,6 +5,7 @@ use std::{fs, time::UNIX_EPOCH};
 use covey_cluster::{
     AgentViewExt as _, Cluster, Docker, Node, Registry,
     api::{ProblemKind, Witness},
+    until,
 };
 
 use crate::containers::runs_in_container;
@@ -21,6 +22,35 @@ fn volume_of_an_image_has_its_files_after_a_power_loss() {
     let survivor = home.pull_plug_after_a_copy(0, "/data");
 
     assert_private_file(survivor, "/data/note");
+}
+
+#[test]
+fn ports_and_terminals_work_as_with_docker() {
+    let Some(home) = Home::new() else { return };
+    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
+    let shell = |node: &Node, script: &str| node.shell(&std::env::temp_dir(), script);
+    let answers =
+        |node: &Node, port: u16| shell(node, &format!("curl -s --noproxy '*' 127.0.0.1:{port}")).0;
+
+    // Nothing listens at the last two ports. The second start has to take over all four.
+    let ports = "-p 8081:80 -p 81:80 -p 8443:443 -p 5300:53/udp";
+    for options in ["-e A=1", "-e A=2 --replace"] {
+        let line = format!("start web --image {} {ports} --stop-timeout 1s {options}", home.image);
+        first.cli_ok(&line.split(' ').collect::<Vec<_>>());
+    }
+
+    until("the ports answer", || {
+        answers(first, 8081) && answers(second, 8081) && answers(first, 81)
+    });
+    assert!(home.engines[0].run(&["ps"]).contains(":5300->53/udp"));
+
+    let has_terminal = |options: &str| {
+        let command = format!("covey exec {options} web /busybox test -t 0");
+        shell(second, &format!("script -qec '{command}' /dev/null")).0
+    };
+    assert_eq!(["-it", "-t", "-i", "-T"].map(has_terminal), [true, true, false, false]);
+    assert_eq!(shell(second, "echo hi | covey exec -i web /busybox cat").1.trim(), "hi");
+    assert!(!shell(second, "echo hi | covey exec -it web /busybox true").0);
 }
 
 #[test]
@@ -144,7 +174,7 @@ fn new_mounts_hide_no_files_and_can_be_rolled_back() {
     assert!(put.stderr.contains("volumes/notes"), "{put:?}");
 
     assert_eq!(add("cache:/cache").code, Some(0));
-    first.cli_ok(&["agent", "rollback", "web", "--with-data"]);
+    first.cli_ok(&["rollback", "web", "--with-data"]);
 }
 
 #[test]

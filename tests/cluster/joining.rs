@@ -17,13 +17,13 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
     for (node, label) in [(host, "host's"), (guest, "guest's")] {
         fill(node, label);
     }
-    guest.await_cli(&["counter", "add", "own", "3"]);
-    guest.await_cli(&["counter", "add", "merged", "4", "--scope", "global"]);
-    guest.await_cli(&["variable", "set", "alone", "kept", "--scope", "local"]);
+    guest.await_cli(&["coordination", "counter", "add", "own", "3"]);
+    guest.await_cli(&["coordination", "counter", "add", "merged", "4", "--scope", "global"]);
+    guest.await_cli(&["coordination", "variable", "set", "alone", "kept", "--scope", "local"]);
     guest.start_agent(builtin("lone", Builtin::Counter));
     let old_cluster_id = guest.status().cluster.to_string();
 
-    let plan: JoinPlan = guest.cli_as(&["join", "--plan"]);
+    let plan: JoinPlan = guest.cli_as(&["join", "--dry-run"]);
     pair(guest, host);
 
     assert_eq!(plan.agents.names, ["lone", "shared"]);
@@ -72,16 +72,20 @@ fn joiner_brings_its_agents_and_replays_what_the_cluster_lacks() {
 fn fill(node: &Node, label: &str) {
     // 1 for "host's", and 2 for "guest's".
     let count = label.len() - "host's".len() + 1;
-    node.await_cli(&["counter", "add", "hits", &count.to_string()]);
-    node.await_cli(&["variable", "set", "mode", label]);
-    node.await_cli(&["decision", "propose", "who", label]);
-    node.await_cli(&["lock", "acquire", "door", "--lease", "10m"]);
+    node.await_cli(&["coordination", "counter", "add", "hits", &count.to_string()]);
+    node.await_cli(&["coordination", "variable", "set", "mode", label]);
+    node.await_cli(&["coordination", "decision", "propose", "who", label]);
+    node.await_cli(&["coordination", "lock", "acquire", "door", "--lease", "10m"]);
     node.await_cli(&["setting", "set", &format!("locks.lease={}0s", count + 1)]);
     node.start_agent(builtin("shared", Builtin::Counter).capabilities(&[node.name()]));
 }
 
 fn variable(node: &Node, name: &str) -> String {
-    node.cli_as::<VariableRead>(&["variable", "get", name]).found.unwrap().value.unwrap()
+    node.cli_as::<VariableRead>(&["coordination", "variable", "get", name])
+        .found
+        .unwrap()
+        .value
+        .unwrap()
 }
 
 fn await_counter_value(node: &Node, counter: &str) -> String {

@@ -1,4 +1,4 @@
-//! Software of other projects, set up by `docs/devices.md`, and used from a host without Covey.
+//! Software of other projects, set up by the how-to guides, and used from a host without Covey.
 //!
 //! `cargo xtask test servers` installs the Debian packages; the test installs the others.
 
@@ -10,7 +10,11 @@ use std::{
 
 use covey_cluster::{Address, Cluster, Lan, Node, TIMEOUT, eventually};
 
-const GUIDE: &str = include_str!("../../docs/devices.md");
+const GUIDES: &str = concat!(
+    include_str!("../../docs/how-to/open-from-devices.md"),
+    include_str!("../../docs/how-to/reverse-proxy.md"),
+    include_str!("../../docs/how-to/remote-access.md"),
+);
 const PHONE: u8 = 3;
 
 /// Host without Covey, and the computer by which it enters.
@@ -55,7 +59,7 @@ fn software_of_the_guide_is_used_from_a_host_without_covey() {
 
 /// Returns the first code block of the guide in `language` that contains `part`.
 fn block(language: &str, part: &str) -> &'static str {
-    let mut blocks = GUIDE.split("```").filter_map(|block| block.strip_prefix(language));
+    let mut blocks = GUIDES.split("```").filter_map(|block| block.strip_prefix(language));
     blocks.find(|block| block.starts_with('\n') && block.contains(part)).unwrap()
 }
 
@@ -69,7 +73,7 @@ fn install(folder: &Path) {
 
 /// Runs the command lines of the guide's table, and those for Caddy.
 fn start_agents(admin: &Node, folder: &Path) {
-    let rows = GUIDE.lines().filter(|line| line.starts_with('|'));
+    let rows = GUIDES.lines().filter(|line| line.starts_with('|'));
     let lines = rows.filter_map(|row| row.split('`').find(|code| code.starts_with("covey start ")));
     let root = folder.display();
     // The nodes run as root here, and must not use the files of that user.

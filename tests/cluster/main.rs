@@ -23,6 +23,8 @@ mod containers;
 #[cfg(test)]
 mod content;
 #[cfg(test)]
+mod cooperating_agents;
+#[cfg(test)]
 mod coordination;
 #[cfg(test)]
 mod cpu_load;

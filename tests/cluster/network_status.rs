@@ -220,7 +220,7 @@ impl<'a> ActualNetwork<'a> {
         };
         let headline = match problems.len() {
             _ if cut_off => "Only this computer is reachable".to_owned(),
-            0 => "No agents run".to_owned(),
+            0 => "No agents are running".to_owned(),
             1 => "1 problem is open".to_owned(),
             problem_count => format!("{problem_count} problems are open"),
         };

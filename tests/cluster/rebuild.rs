@@ -23,7 +23,7 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     let [first, second, _] = cluster.nodes.as_slice() else { panic!("three nodes") };
     first.cli_ok(&["node", "label", "rack=7"]);
     first.cli_ok(&["start", "tally", "--builtin", "counter"]);
-    first.cli_ok(&["counter", "add", "visits", "2", "--scope", "global"]);
+    first.cli_ok(&["coordination", "counter", "add", "visits", "2", "--scope", "global"]);
     first.cli_ok(&["event", "append", "shop.order", "{\"order\": 7}", "--replicated"]);
     await_visits(second, "2");
     let id = first.id();
@@ -49,7 +49,7 @@ fn damaged_database_of_a_member_is_filled_by_the_others() {
     assert_eq!((new_status.cluster, new_status.role), (status.cluster, status.role));
     assert_eq!(first.member(id).labels["rack"], "7");
     await_visits(first, "2");
-    first.cli_ok(&["counter", "add", "visits", "3", "--scope", "global"]);
+    first.cli_ok(&["coordination", "counter", "add", "visits", "3", "--scope", "global"]);
     for node in &cluster.nodes {
         await_visits(node, "5");
     }

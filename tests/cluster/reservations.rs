@@ -19,7 +19,7 @@ use covey_cluster::{
 use serde_json::json;
 
 use crate::{
-    documents::blocks,
+    documents::scripts,
     market::bid,
     models::{ask, model_server},
 };
@@ -51,7 +51,7 @@ fn leading_examples_of_the_guides_keep_their_promises() {
         assert!(output.contains(promise), "`{script}` does not say `{promise}`: {output}");
     };
 
-    let reserve = first_example(include_str!("../../docs/reservations.md"));
+    let reserve = first_example(include_str!("../../docs/how-to/reserve-computer.md"));
     assert!(include_str!("../../README.md").contains(&reserve.replace("kitchen", "studio")));
     expect(holder, &reserve, "is yours until");
     assert_eq!(balance(holder, holder), 100, "the time is free");
@@ -77,7 +77,7 @@ fn leading_examples_of_the_guides_keep_their_promises() {
         expect(rival, script, &held);
     }
 
-    let contest = first_example(include_str!("../../docs/market.md"));
+    let contest = first_example(include_str!("../../docs/how-to/run-auction.md"));
     expect(rival, &contest, "Your bid of 10 leads");
     let is_told = |status: &String| status.contains("covey auction bid 1 11");
     await_state("the holder is told", || shell(holder, "covey status"), is_told);
@@ -89,7 +89,7 @@ fn leading_examples_of_the_guides_keep_their_promises() {
 
 /// Returns the first commands of a guide.
 fn first_example(guide: &str) -> String {
-    blocks(guide).swap_remove(0).2.trim().to_owned()
+    scripts(guide)[0].trim().to_owned()
 }
 
 /// Returns the credits of the user of `owner`, as `node` reads them.

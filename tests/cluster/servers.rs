@@ -1,5 +1,5 @@
-//! Servers of other projects as agents, started by the command lines of `docs/servers.md`, and the
-//! services of compose files.
+//! Servers of other projects as agents, started by the command lines of
+//! `docs/how-to/run-servers.md`, and the services of compose files.
 //!
 //! `cargo xtask test servers` installs their Debian packages.
 
@@ -117,7 +117,7 @@ fn check_imported_project(cluster: &Cluster, engines: &[Podman], project: &str) 
     assert!(copy_status.unwrap().success(), "{name}");
     let folder = copy.path().join(name);
     let path = folder.join(file);
-    let plan = first.cli_ok(&["apply", path.to_str().unwrap(), "--plan"]);
+    let plan = first.cli_ok(&["apply", path.to_str().unwrap(), "--dry-run"]);
     let spec: AgentSpec = field(&plan, "/agents/0/spec");
     let agent = spec.name.as_str();
     let Runtime::Project(Project { services, .. }) = &spec.runtime else { panic!("{spec:?}") };
@@ -278,7 +278,7 @@ fn init_postgres(data: &Path) -> String {
 #[test]
 fn servers_run_unchanged_restart_and_move() {
     let Some(cluster) = Cluster::new(2, 0) else { return };
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/servers.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/how-to/run-servers.md");
     let page = fs::read_to_string(page).unwrap();
     let (_, rest) = page.split_once("```nginx\n").unwrap();
     let folder = tempfile::tempdir().unwrap();

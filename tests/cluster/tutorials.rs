@@ -14,12 +14,12 @@ fn stack_of_the_tutorials_keeps_its_rows_over_a_move_and_an_import() {
     let folder = tempfile::tempdir().unwrap();
     projects::drop_root(&mut cluster);
     let compose = page("compose.md");
-    let (_, rest) = compose.split_once("```yaml\n").unwrap();
-    fs::write(folder.path().join("compose.yaml"), rest.split_once("```").unwrap().0).unwrap();
+    let file = documents::saved_file(&compose, "compose.yaml");
+    fs::write(folder.path().join("compose.yaml"), file).unwrap();
     let prelude = fs::read_to_string("agents/tutorial-prelude.sh").unwrap();
 
     for text in [compose, page("backup.md")] {
-        let commands: String = documents::blocks(&text).into_iter().map(|block| block.2).collect();
+        let commands = documents::scripts(&text).concat();
         let commands = commands.replace("/mnt/backup", "$PWD/backup");
         let commands = commands.replace("attic", "$(standby)").replace("--on kitchen", "--on a");
 

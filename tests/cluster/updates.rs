@@ -30,11 +30,11 @@ fn broken_update_ends_with_the_old_version_on_the_old_data() {
     assert!(format!("{output:?}").contains("no module named missing"), "{output:?}");
     assert!(format!("{output:?}").contains("kept as a conflict"), "{output:?}");
     assert_eq!(node.http_get("app").unwrap(), (200, "first: first".to_owned()));
-    let history: Vec<SpecVersionView> = node.cli_as(&["agent", "history", "app"]);
+    let history: Vec<SpecVersionView> = node.cli_as(&["history", "app"]);
     assert!(matches!(history[0].state, SpecVersionState::Failed { .. }), "{history:?}");
     assert_eq!(history[1].state, SpecVersionState::Current);
 
-    let rollback = node.cli(&["agent", "rollback", "app", "--with-data"]);
+    let rollback = node.cli(&["rollback", "app", "--with-data"]);
     assert!(rollback.stderr.contains("the number of the version"), "{rollback:?}");
 }
 
@@ -45,7 +45,7 @@ fn rollback_with_data_undoes_a_migration_and_keeps_it_as_a_conflict() {
     cluster.serve(release("app").keep_data());
     set_release(node, "app", "second", 0);
 
-    node.cli_ok(&["agent", "rollback", "app", "--with-data", "--wait", "0s"]);
+    node.cli_ok(&["rollback", "app", "--with-data", "--wait", "0s"]);
 
     await_page(node, "app", "first: first");
     let list = format!("{:?}", node.cli(&["data", "ls", "app"]));
@@ -90,7 +90,7 @@ fn no_request_fails_during_updates_and_rollbacks() {
             set_release(node, name, "second", 0);
             await_page(node, name, "second:");
             set_release(node, name, "stuck", 1);
-            node.cli_ok(&["agent", "rollback", name, "1"]);
+            node.cli_ok(&["rollback", name, "1"]);
             await_page(node, name, "first:");
         });
         update_while_a_node_is_killed(&mut cluster, name, "stuck", |state| {

@@ -30,7 +30,8 @@ use crate::{
 
 /// Pause of a client between two rounds of requests.
 const ROUND_INTERVAL: Duration = Duration::from_millis(100);
-const GUIDE: &str = include_str!("../../docs/upgrading.md");
+const UPDATE_GUIDE: &str = include_str!("../../docs/how-to/update-covey.md");
+const BACKUP_GUIDE: &str = include_str!("../../docs/how-to/back-up-covey.md");
 
 /// The founder is the node that goes back, since only a founder could found a second Raft group.
 #[test]
@@ -76,14 +77,14 @@ fn backups_bring_a_cluster_back_to_the_time_before_an_update() {
     let restart_all = |cluster: &mut Cluster, first_command: &str, program: Option<&Path>| {
         cluster.nodes.iter_mut().for_each(stop);
         for (node, folder) in cluster.nodes.iter_mut().zip(&folders) {
-            run_block(GUIDE, node, folder.path(), first_command);
+            run_block(BACKUP_GUIDE, node, folder.path(), first_command);
             node.set_program(program);
         }
         cluster.nodes.iter_mut().for_each(Node::start);
         await_cluster(cluster);
     };
     restart_all(&mut cluster, "(umask", Some(&next));
-    cluster.nodes[0].cli_ok(&["counter", "add", "tally-a", "5"]);
+    cluster.nodes[0].cli_ok(&["coordination", "counter", "add", "tally-a", "5"]);
     cluster.nodes[0].cli_ok(&["agent", "rm", "tally-b"]);
 
     restart_all(&mut cluster, "mv ", None);
@@ -117,7 +118,7 @@ fn replace_program(node: &mut Node, program: Option<&Path>, folder: &Path) {
     if program.is_none() {
         let (succeeded, output) = node.shell(folder, "covey node store refill 2>&1");
         assert!(!succeeded && output.contains("--yes"), "{output}");
-        run_block(GUIDE, node, folder, "covey node store refill");
+        run_block(UPDATE_GUIDE, node, folder, "covey node store refill");
     }
     node.start();
 }
@@ -153,8 +154,9 @@ fn two_versions_work_in_one_cluster() {
     for (count, node) in (1..).zip(&cluster.nodes) {
         assert_eq!(increment_counter(node), Ok(count), "{}", node.name());
     }
-    drop(cluster.nodes[0].cli_ok(&["lock", "acquire", "door", "--session", "one"]));
-    let output = cluster.nodes[1].cli(&["lock", "acquire", "door", "--session", "other"]);
+    drop(cluster.nodes[0].cli_ok(&["coordination", "lock", "acquire", "door", "--session", "one"]));
+    let output =
+        cluster.nodes[1].cli(&["coordination", "lock", "acquire", "door", "--session", "other"]);
     assert_eq!(output.code, Some(1), "{output:?}");
 
     check_relay_through_older_node(&mut cluster, 0, 2);

@@ -88,7 +88,7 @@ test("forced recovery lists its losses, and requires the name of the cluster", a
       return { revision: 1 };
     });
     const problem = page.getByText(
-      "Too few computers are reachable: 1 of 2 needed",
+      "Too few computers are reachable: the cluster needs 2 and has 1",
     );
     await problem.waitFor();
     await expect(problem, "Home lists it once").toHaveCount(1);

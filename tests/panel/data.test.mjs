@@ -59,7 +59,7 @@ test("page of a stack offers to send the files edited at home", async () => {
       kind: "originals_edited",
       subject: { agent: name },
       severity: "warning",
-      text: `The original folders of ${name} on desk have changes that it lacks`,
+      text: `The original folders of ${name} on desk have changes that the stack doesn't have`,
       detail: "Covey has saved them as a conflict.",
       since: null,
       remedies: [remedy],

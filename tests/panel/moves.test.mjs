@@ -18,7 +18,7 @@ function stubFailover(node, stuckAgent) {
       .filter((agent) => agent.node === args.node)
       .map(({ id }) =>
         id === stuckAgent
-          ? { agent: id, to: null, waiting: ["no eligible computer"] }
+          ? { agent: id, to: null, waiting: ["no computer can run it"] }
           : { agent: id, to: nodeId(0), waiting: [] },
       ),
   );
@@ -61,11 +61,11 @@ test("agent that cannot be placed shows the reason in the list and on its page",
       .excluded.unshift("accepts no new agents");
     await go("#/agents");
     await page
-      .getByRole("row", { name: /renderer.*no eligible computer/ })
+      .getByRole("row", { name: /renderer.*no computer can run it/ })
       .waitFor();
     await go("#/agents/renderer");
     const reasonCard = page.getByRole("region", { name: "Not running" });
-    await reasonCard.getByText("no eligible computer").waitFor();
+    await reasonCard.getByText("no computer can run it").waitFor();
     await reasonCard
       .getByText("accepts no new agents; does not offer gpu")
       .waitFor();
@@ -85,7 +85,7 @@ test("failover preview lists the targets, and agents that have none", async () =
       name: "If dusty-wren were lost",
     });
     await forecast.getByText("1 of 5 agents could not move.").waitFor();
-    await forecast.getByText("no eligible computer").waitFor();
+    await forecast.getByText("no computer can run it").waitFor();
     await forecast.getByRole("link", { name: "amber-otter" }).waitFor();
     await page
       .getByRole("region", { name: "Links to the others" })

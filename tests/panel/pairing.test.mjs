@@ -174,7 +174,7 @@ test("removal of a stolen computer lists what it held, and leads to its secrets"
     await dialog.getByLabel(`Type ${name} to confirm`).fill(name);
     await dialog.getByRole("button", { name: `Remove ${name}` }).click();
 
-    await page.getByText(`Not heard yet: ${absent.name}.`).waitFor();
+    await page.getByText(`Not confirmed yet by ${absent.name}.`).waitFor();
     assert.deepEqual(node.requestsOf("member.revoke"), [
       { node: id, lost: true },
     ]);

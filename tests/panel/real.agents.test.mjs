@@ -120,7 +120,7 @@ test("dropped compose file shows its plan, and a Procfile starts from its plan",
     await dialog.getByRole("button", { name: "Done" }).click();
     await page.evaluate(dropScript(`${EXAMPLES}Procfile`));
     await dialog.getByLabel("Prefix for the new names").fill("lab");
-    await dialog.getByText("The cluster has all of it already.").waitFor();
+    await dialog.getByText("Your cluster already matches this file.").waitFor();
   });
 });
 

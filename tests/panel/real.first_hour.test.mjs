@@ -1,5 +1,5 @@
 // Counts the clicks of the first hour with two computers. The user pairs them, starts the web
-// service of the README, opens its page, loses the computer that runs it, and reads on Home what
+// service of the tutorial, opens its page, loses the computer that runs it, and reads on Home what
 // happened.
 
 import assert from "node:assert/strict";
@@ -12,7 +12,10 @@ import { setUpPanel } from "./support/harness.mjs";
 import { findCard, findChip } from "./support/home.mjs";
 import { findAgent, waitUntil } from "./support/seed.mjs";
 
-const README = new URL("../../README.md", import.meta.url);
+const TUTORIAL = new URL(
+  "../../docs/tutorials/first-cluster.md",
+  import.meta.url,
+);
 const MAX_CLICKS = 6;
 
 const { withCluster } = setUpPanel();
@@ -33,7 +36,7 @@ test("six clicks lead to a web service that survives the loss of its computer", 
       };
       const findButton = (name) => page.getByRole("button", { name }).first();
       const [, program] = /```python\n([^]*?)```/.exec(
-        readFileSync(README, "utf8"),
+        readFileSync(TUTORIAL, "utf8"),
       );
 
       await click(findButton("Ask to join studio"));

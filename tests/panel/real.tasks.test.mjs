@@ -90,7 +90,7 @@ test("tasks spread over all computers, and two windows show the same counts", as
       );
 
       writeFileSync(gate, "");
-      await page.getByText("All tasks have ended").waitFor();
+      await page.getByText("No tasks are waiting or running").waitFor();
       await eventually(async () => {
         const rows = await readCells(
           page.getByRole("table", { name: "Recent tasks" }),

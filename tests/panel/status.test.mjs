@@ -92,7 +92,7 @@ test("doctor lists the worst check first with its fix, and checks again on reque
     const failedCheck = {
       kind: "multicast",
       verdict: "fail",
-      title: "Multicast is blocked on this machine",
+      title: "Multicast is blocked on this computer",
       evidence: [],
       fix: "Let it pass the firewall: `sudo ufw allow 5353/udp`.",
     };
@@ -108,7 +108,7 @@ test("doctor lists the worst check first with its fix, and checks again on reque
     await go("#/computers");
     const firstCheck = page.locator("[data-check]").first();
     await firstCheck
-      .getByText("Multicast is blocked on this machine")
+      .getByText("Multicast is blocked on this computer")
       .waitFor({ state: "visible" });
     await firstCheck.getByText("sudo ufw allow 5353/udp").waitFor();
     await firstCheck

@@ -17,7 +17,7 @@ use crate::{
 
 const STAGES: &[Stage] = &[
     Stage::step("format", "format of the Rust code", format),
-    Stage::step("tidy", "words, links and imports", |_| tidy::tidy()).needs(&[&["git"]]),
+    Stage::step("tidy", "docs, links and imports", |_| tidy::tidy()).needs(&[&["git"]]),
     Stage::step("purity", "no I/O in the dependencies of the logic", purity),
     Stage::step("dependencies", "licences, bans and sources", |_| deny::check()),
     Stage::tests("clippy", "lints of the Rust code", clippy).needs(&[COMPILER, WINDOW, NODE_JS]),

@@ -83,7 +83,7 @@ pub(crate) const EMULATORS: &[&str] = &["qemu-user-static", "wine", "wine64"];
 /// Packages for making and testing the installers.
 pub(crate) const INSTALLERS: &[&str] = &["debootstrap", "iproute2", "nsis", "systemd-container"];
 
-/// Servers in `docs/servers.md`, and programs of the long tests.
+/// Servers in `docs/how-to/run-servers.md`, and programs of the long tests.
 pub(crate) const SERVERS: &[&str] = &[
     "caddy",
     "imagemagick",

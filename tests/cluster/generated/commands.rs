@@ -100,7 +100,7 @@ impl RealHome {
             Action::Scale(replicas) => set(format!("--replicas {replicas}")),
             Action::Update(version) => set(format!("--env VERSION={version} --env LIFETIME=inf")),
             Action::BadUpdate(version) => set(format!("--env VERSION={version} --env LIFETIME=2")),
-            Action::RollBack => format!("agent rollback {name}"),
+            Action::RollBack => format!("rollback {name}"),
             Action::Move(computer) => format!("move {name} computer{computer}"),
         }
     }

@@ -1,4 +1,4 @@
-# Installs the software of `docs/devices.md` in the current folder, and creates its data.
+# Installs the software of the guides in the current folder, and creates its data.
 set -eu
 python3 -m venv venv
 venv/bin/pip install --quiet cheroot==11.1.2 Django==5.2.20 jupyterlab==4.7.0 wsgidav==4.4.1

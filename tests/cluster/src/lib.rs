@@ -85,7 +85,7 @@ pub use household::{Computer, Household};
 pub use json::{field, from_json};
 pub use lan::Lan;
 pub use model_servers::{ModelSoftware, RealServer};
-pub use node::{CliOutput, Node};
+pub use node::{CliOutput, Node, executable};
 pub use panel::{Panel, PanelPage};
 pub use podman::Podman;
 pub use privileges::{require_root, skip};

@@ -517,7 +517,12 @@ impl Drop for Node {
 }
 
 /// The `covey` that was built beside the test.
-fn executable() -> PathBuf {
+///
+/// # Panics
+///
+/// If it has not been built.
+#[must_use]
+pub fn executable() -> PathBuf {
     let test = std::env::current_exe();
     let test = test.unwrap_or_else(|error| panic!("cannot find the test executable: {error}"));
     let candidate = test.parent().and_then(Path::parent).map(|target| target.join("covey"));

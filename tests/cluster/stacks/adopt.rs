@@ -8,6 +8,8 @@ use std::{fs, os::unix::fs::PermissionsExt as _, path::Path, process::Command, t
 
 use covey_cluster::{Computer, EngineKind, Household, Image, Writes, await_ok, until};
 
+use crate::documents;
+
 /// A web application with PostgreSQL in `./db`, a named and an anonymous volume, a configuration
 /// file, and variables.
 const WIKI: &str = r#"
@@ -78,7 +80,7 @@ fn adopted_stack_fails_over_returns_and_is_released(engine: EngineKind) {
     attic.node.await_running_on("wiki", &desk.node);
     home.registry.switch_on();
     home.registry.publish_version("web:1", Image::WebApp, "2", "");
-    desk.node.cli_ok(&["agent", "pull", "wiki"]);
+    desk.node.cli_ok(&["pull", "wiki"]);
     site.await_page("/", "2");
 
     let last = writes_during(&desk, || {
@@ -95,6 +97,20 @@ fn adopted_stack_fails_over_returns_and_is_released(engine: EngineKind) {
     assert_private_files(&desk, "second");
     assert_eq!(run_in_web(&desk, "echo $API_TOKEN"), "s3cret-token");
     assert!(desk.node.agents().is_empty());
+
+    writes_during(&desk, || adopt_as_in_readme(&desk)).assert_kept(&site);
+    desk.node.await_running_on("wiki", &desk.node);
+}
+
+/// Lists and adopts the stack `wiki` with the commands of the README.
+fn adopt_as_in_readme(desk: &Computer) {
+    let scripts = documents::scripts(include_str!("../../../README.md"));
+    let script = scripts.iter().find(|script| script.starts_with("covey adopt")).unwrap();
+    let script = format!("set -e; exec 2>&1\n{}", script.replace("wiki", "wiki --yes"));
+
+    let (succeeded, output) = desk.node.shell(Path::new("/"), &script);
+
+    assert!(succeeded && output.contains("2 of 2 running"), "{output}");
 }
 
 /// Starts [`WIKI`] under Compose, in a folder that is closed to the node. Returns its file.

@@ -45,8 +45,10 @@ fn pasted_stack_is_edited_in_the_panel_of_another_computer() {
     browse(&attic, "edit", &text.replace("hello", "welcome"));
     site.await_page("/greeting", "welcome horse-battery");
 
-    desk.node.cli_ok(&["agent", "rollback", "wiki"]);
+    desk.node.cli_ok(&["rollback", "wiki"]);
     site.await_page("/greeting", "hello horse-battery");
+    let preview = shell(&desk, "VISUAL='sed -i s/hello/howdy/' covey stack edit wiki --dry-run");
+    assert!(preview.contains("howdy"), "{preview}");
     assert_eq!(shell(&desk, "covey stack cat wiki"), text);
     assert!(site.rows().contains(&row));
 

@@ -60,7 +60,10 @@ fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
     until("the update can be undone", || images_of(&desk).undo.is_some());
     assert_eq!(site.rows(), [0].into());
     clock.set(5, 3);
-    desk.node.cli_ok(&["agent", "undo", "wiki", "--yes"]);
+    let undecided = desk.node.cli(&["rollback", "wiki"]);
+    assert!(undecided.code == Some(2) && undecided.stderr.contains("--keep-data"), "{undecided:?}");
+    let answer_yes = "echo y | script -qec 'covey rollback wiki' /dev/null";
+    assert!(desk.node.shell(&home.path(""), answer_yes).0);
 
     site.await_page("/", "1");
     assert_eq!(site.rows(), rows);
@@ -78,7 +81,7 @@ fn standby_takes_over_with_the_registry_off(engine: EngineKind) {
     build("first");
     apply(&home, &desk, &COMPOSE_FILE.replace("REGISTRY/side:latest", "localhost/built:1"));
     build("second");
-    desk.node.cli_ok(&["agent", "pull", "wiki", "--service", "side"]);
+    desk.node.cli_ok(&["pull", "wiki", "--service", "side"]);
     build("untried");
     let writer = desk.site(8080).writer();
     home.registry.switch_off();
@@ -110,9 +113,9 @@ fn private_image_is_pulled_and_updated_after_a_move(engine: EngineKind) {
     for name in ["web", "side"] {
         home.registry.publish_version(name, Image::Busybox, "2", "");
     }
-    let view: ImagesView = desk.node.cli_as(&["agent", "images", "wiki", "--check"]);
+    let view: ImagesView = desk.node.cli_as(&["pull", "wiki", "--dry-run"]);
     assert!(view.services.iter().all(|image| image.state == ImageState::Available), "{view:?}");
-    desk.node.cli_ok(&["agent", "pull", "wiki", "--service", "web"]);
+    desk.node.cli_ok(&["pull", "wiki", "--service", "web"]);
     home.registry.publish_version("web", Image::Busybox, "untried", "");
     desk.node.cli_ok(&["move", "wiki", "desk"]);
 
@@ -127,16 +130,16 @@ fn only_pulled_images_without_a_version_are_removed(engine: EngineKind) {
     apply(&home, &desk, COMPOSE_FILE);
     let update = |version: &str, on_start: &str| {
         home.registry.publish_version("web", Image::Busybox, version, on_start);
-        desk.node.cli(&["agent", "pull", "wiki"]).code
+        desk.node.cli(&["pull", "wiki"]).code
     };
     assert_eq!([update("2", ""), update("3", "exit 1")], [Some(0), Some(1)]);
 
     // The first rollback settles the failure, and the second one goes back further.
     for version in ["2", "1"] {
-        desk.node.cli_ok(&["agent", "rollback", "wiki"]);
+        desk.node.cli_ok(&["rollback", "wiki", "--keep-data"]);
         desk.site(8080).await_page("/", version);
     }
-    let history: Vec<SpecVersionView> = desk.node.cli_as(&["agent", "history", "wiki"]);
+    let history: Vec<SpecVersionView> = desk.node.cli_as(&["history", "wiki"]);
     assert_eq!(history[0].state, SpecVersionState::Current);
 
     home.registry.publish_version("brief", Image::Busybox, "brief", "");

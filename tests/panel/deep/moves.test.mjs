@@ -247,7 +247,9 @@ test("placement fields are validated, summarized, and sent", async () => {
     await dialog
       .getByLabel("During a network split")
       .selectOption({ label: "Larger side only" });
-    await dialog.getByText("Waits where less than half").waitFor();
+    await dialog
+      .getByText("Waits unless its computer can reach a majority")
+      .waitFor();
     await dialog
       .getByText(
         "one copy, same computer as echo-0 and tomorrow, different computer from counter-1, on matching computers, larger side only",

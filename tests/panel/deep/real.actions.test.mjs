@@ -81,7 +81,7 @@ test("dropped program starts on the chosen node, and its errors are shown", asyn
       await page.getByText("Use a–z, 0–9").waitFor();
       await page.getByLabel("Name").fill("greeter");
       await page.getByLabel("Run on").selectOption({ label: "brisk-heron" });
-      await page.getByText("starting on brisk-heron").waitFor();
+      await page.getByText("will run on brisk-heron").waitFor();
       await page.getByRole("button", { name: "Start greeter" }).click();
       await page.getByRole("heading", { name: "greeter", level: 1 }).waitFor();
       await page.locator("main .state", { hasText: "Running" }).waitFor();
@@ -572,7 +572,9 @@ test("owner narrows the readers of a secret, and is told to change it", async ()
     });
     await go("#/settings?tab=secrets");
     const row = page.getByRole("listitem", { name });
-    await row.getByText("read by all operators and admins").waitFor();
+    await row
+      .getByText("available to all operator and admin computers")
+      .waitFor();
 
     await row.getByRole("button", { name: "Readers" }).click();
     const dialog = page.getByRole("dialog", { name: `Readers of ${name}` });
@@ -583,7 +585,7 @@ test("owner narrows the readers of a secret, and is told to change it", async ()
     await review(page, "secret-readers");
     await dialog.getByRole("button", { name: "Save" }).click();
 
-    await row.getByText(`read by ${node.name}`).waitFor();
+    await row.getByText(`available to ${node.name}`).waitFor();
     await row
       .getByText(`Change it: ${other.name} may no longer read it`)
       .waitFor();

@@ -12,7 +12,7 @@ import { eventually, expect } from "../support/expect.mjs";
 import { setUpPanel } from "../support/harness.mjs";
 
 const GUIDE = readFileSync(
-  new URL("../../../docs/demo.md", import.meta.url),
+  new URL("../../../docs/tutorials/demo.md", import.meta.url),
   "utf8",
 );
 

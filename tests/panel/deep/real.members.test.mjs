@@ -135,7 +135,9 @@ test("member succeeds a stolen admin, removes it, and sees its secret listed", a
 
     await confirmAction(heir, "studio", "Remove studio");
 
-    await heir.getByText("Every computer knows of the removal.").waitFor();
+    await heir
+      .getByText("All your computers know that it was removed.")
+      .waitFor();
     await review(heir, "lost-removed");
   });
 });

@@ -276,7 +276,7 @@ function assertViewIsTrue({ status, agents }) {
   else
     assert.match(
       status.headline,
-      new RegExp(`^${total} agents run, but ${problems.length} `),
+      new RegExp(`^${total} agents are running, but ${problems.length} `),
     );
   assert.equal(
     status.summary,

@@ -155,7 +155,7 @@ function addProblems(node) {
     severity: "notice",
     text: "Only one admin",
     detail:
-      "Without it, no computer can join. Give another member the role Admin.",
+      "If you lose that computer, no new computer can join. Give another computer the role Admin.",
   };
   node.patch("status", "status", {
     problems: [dataProblem, ...problems, notice],

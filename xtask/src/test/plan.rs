@@ -97,6 +97,7 @@ pub(super) const CLUSTER: Plan = Plan {
         ("::docker::", CLUSTER_LOAD),
         ("::panel::", Load::ONE_CORE),
         ("::content::", Load::ONE_CORE),
+        ("::cooperating_agents::", Load::Percent(66)),
         ("::coordination::", Load::Percent(66)),
         ("::histories::", Load::Percent(66)),
         ("::network_status::", Load::Percent(66)),

@@ -35,9 +35,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn host_may_depend_on_content_but_not_on_its_other_neighbours() {
+    fn runner_may_depend_on_blobs_but_not_on_its_other_neighbours() {
         let manifest =
-            "[dependencies]\ncovey-content = {}\ncovey-net = {}\n[dependencies.covey-raft]\n";
+            "[dependencies]\ncovey-blobs = {}\ncovey-net = {}\n[dependencies.covey-raft]\n";
 
         assert_eq!(
             findings("node-core/runner/Cargo.toml", manifest),

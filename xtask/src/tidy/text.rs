@@ -36,7 +36,7 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
     let is_rust = path.ends_with(".rs");
     for (number, line) in (1..).zip(content.lines()) {
         for folder in MACHINE_SPECIFIC_FOLDERS {
-            if line.contains(folder) {
+            if mentions_folder(line, folder) {
                 out.push(format!("{path}:{number}: names a folder of one machine: {folder}"));
             }
         }
@@ -52,6 +52,11 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
 }
 
 /// Returns `true` if a file opens with a comment, or is of a kind that needs none.
+/// Returns `true` if `line` mentions `folder`, other than as a module below `src`.
+fn mentions_folder(line: &str, folder: &str) -> bool {
+    line.replace("src/", "").contains(folder)
+}
+
 fn has_head(path: &str, content: &str) -> bool {
     if path.ends_with(".rs") {
         content.starts_with("//!")

@@ -89,8 +89,8 @@ fn lost_home_is_replaced_and_the_stack_is_released_there() {
 
     home.write("notes/compose.yaml", &text.replace("\"/cache\"", "\"/cache\", \"./more:/more\""));
     node.cli_ok(&["apply", "--yes", &file]);
-    node.cli_ok(&["agent", "rollback", "notes", "1"]);
-    let plan = node.cli(&["release", "notes", "--plan"]);
+    node.cli_ok(&["rollback", "notes", "1"]);
+    let plan = node.cli(&["release", "notes", "--dry-run"]);
     assert!(plan.stdout.contains(&format!("sudo chown $USER {file}")), "{plan:?}");
     node.await_cli(&["release", "notes", "--yes"]);
     attic.engine.compose(&file, &["up", "-d"]);

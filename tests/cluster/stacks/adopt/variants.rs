@@ -28,7 +28,7 @@ fn failed_adoption_is_undone_and_the_next_keeps_the_running_image() {
 
         let output = desk.node.cli(&["adopt", "notes", "--yes"]);
 
-        assert!(output.stderr.contains("under Compose as before"), "{output:?}");
+        assert!(output.stderr.contains("Compose manages it, as before"), "{output:?}");
         assert_eq!(describe(), before);
         assert!(desk.node.agents().is_empty());
     }
